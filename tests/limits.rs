@@ -10,7 +10,7 @@ fn a_lowered_limit_takes_effect_in_its_crate() {
     limits::replace(names.map(|name| (name.to_owned(), 7)).into());
     assert_eq!(limits::BATCH_ENTRIES.get(), 7);
     assert_eq!(confman_storage::keys::TREE_BYTES_MAX.get(), 7);
-    assert_eq!(confman_service::replica::OVERDUE_AFTER.get(), Duration::from_millis(7));
+    assert_eq!(confman_service::health::OVERDUE_AFTER.get(), Duration::from_millis(7));
 }
 
 /// This one is a part of the format of the log.

@@ -11,32 +11,33 @@ pub const IMPORTS: &[(&str, &[&str])] = &[
     (
         "node",
         &[
-            "features", "rollouts", "routing", "replica", "raft", "apply", "audit", "watch", "peer", "config", "host",
-            "log", "keys", "http", "wire", "model", "metrics", "oidc", "secrets",
+            "features", "rollouts", "health", "routing", "replica", "raft", "apply", "audit", "watch", "peer",
+            "config", "host", "log", "keys", "http", "wire", "model", "metrics", "oidc", "secrets",
         ],
     ),
     (
         "http",
         &[
-            "features", "rollouts", "routing", "replica", "wire", "model", "host", "config", "metrics", "oidc",
-            "schema", "secrets", "plan", "formats", "syntax",
+            "features", "rollouts", "health", "routing", "replica", "wire", "model", "host", "config", "metrics",
+            "oidc", "schema", "secrets", "plan", "formats", "syntax",
         ],
     ),
     ("oidc", &["model", "host", "config", "metrics"]),
     (
         "features",
         &[
-            "rollouts", "routing", "replica", "raft", "audit", "watch", "apply", "keys", "model", "peer", "host",
-            "config", "wire", "metrics", "schema", "secrets", "oidc",
+            "rollouts", "health", "routing", "replica", "raft", "audit", "watch", "apply", "keys", "model", "peer",
+            "host", "config", "wire", "metrics", "schema", "secrets", "oidc",
         ],
     ),
     (
         "rollouts",
         &[
-            "routing", "replica", "raft", "audit", "watch", "apply", "keys", "model", "peer", "host", "config", "wire",
-            "metrics", "schema", "secrets", "oidc",
+            "health", "routing", "replica", "raft", "audit", "watch", "apply", "keys", "model", "peer", "host",
+            "config", "wire", "metrics", "schema", "secrets", "oidc",
         ],
     ),
+    ("health", &["routing", "replica", "raft", "peer", "model", "host", "config", "wire", "metrics"]),
     (
         "routing",
         &[

@@ -9,11 +9,11 @@ use crate::source::{Finding, Line, Source, after_each, is_word, once_each};
 
 /// The methods of the handles that return no entry, and no part of one.
 const WITHOUT_ENTRIES: &str = "
-    age api_key api_keys between_splits blocked_reverts catch_up change_members cluster cluster_and_health describe fresh
+    age api_key api_keys between_splits blocked_reverts catch_up change_members cluster describe fresh
     give_ticket group_of groups groups_of has_applied_level has_expired head heads hook_metrics hook_sealer
-    identity is_initialized is_stalled key_status keyring_after_loss lag_in_all_groups leader_elsewhere learn level
+    identity instance_metrics is_initialized is_stalled key_status keyring_after_loss lag_in_all_groups leader_elsewhere learn level
     listed_groups local main measure_quotas members namespaces_changed note_name open_hook outdated_level preview publish_key_set ready receivers
-    origins_of_token record registry restored rights_of rotated_keyring set_relay splits steps submit take_ticket time_of tracer upgrade vault
+    origins_of_token record registry restored rights_of rotated_keyring splits steps submit take_ticket time_of tracer upgrade vault
     verify_audit verify_audits wait_until warnings warnings_of_draft with_age with_time_left";
 
 /// A replica executes the relayed request with a reader of its own.

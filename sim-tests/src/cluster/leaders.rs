@@ -42,7 +42,7 @@ pub fn leads_a_group(cluster: &Cluster, node: u64) -> bool {
 
 /// The replicas of a group that serve the clients of their nodes.
 pub fn replicas(cluster: &Cluster, group: GroupId) -> BTreeMap<u64, GroupReport> {
-    let report = |node| Some((node, cluster.node(node)?.1.groups()?.local(group)?.report().groups.swap_remove(0)));
+    let report = |node| Some((node, cluster.node(node)?.1.groups()?.local(group)?.report()));
     cluster.world().nodes().into_iter().filter_map(report).collect()
 }
 
@@ -54,7 +54,7 @@ pub fn claims(cluster: &Cluster, group: GroupId) -> Option<(u64, u64)> {
 
 /// The last entry that a running node has applied in a group.
 pub fn applied(cluster: &Cluster, node: u64, group: GroupId) -> Option<LogId> {
-    cluster.node(node)?.1.groups()?.main().report().groups.iter().find(|report| report.group == group)?.applied
+    cluster.node(node)?.1.groups()?.replica_reports().iter().find(|report| report.group == group)?.applied
 }
 
 /// The voters of a group, according to the node that is furthest in group 0.

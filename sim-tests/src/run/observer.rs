@@ -168,7 +168,7 @@ impl Observer {
         let nodes: Vec<(Arc<Incarnation>, Arc<Locator>)> =
             serving.filter_map(|(process, node)| Some((process, node.groups()?))).collect();
         for (process, groups) in &nodes {
-            let reports = groups.main().report().groups;
+            let reports = groups.replica_reports();
             self.notices.observe_groups(process, &reports[1..]);
             for report in &reports[1..] {
                 self.laws.observe_replica(process.node, report, groups.registry().birth(report.group));

@@ -31,7 +31,7 @@ impl Course {
             let mut led_at = BTreeMap::new();
             loop {
                 let nodes = cluster.in_service().into_iter().filter_map(|node| cluster.node(node)?.1.groups());
-                let reports = Vec::from_iter(nodes.flat_map(|groups| groups.main().report().groups));
+                let reports = Vec::from_iter(nodes.flat_map(|groups| groups.replica_reports()));
                 for group in newest_registry(&cluster).ids() {
                     if reports.iter().any(|it| it.group == group && it.role == RaftRole::Leader) {
                         led_at.insert(group, elapsed());

@@ -96,7 +96,7 @@ async fn detects_damage(stage: &mut Stage, range: &KeyRange) -> Result<(), Strin
     let is_damaged = || stage.cluster.world().shelf(node).has_damaged_row(range);
     // If the replica of another group than group 0 is damaged, the node passes requests on.
     let passes_on = || {
-        let reports = stage.cluster.node(node).and_then(|(_, it)| it.groups()).map(|it| it.main().report().groups);
+        let reports = stage.cluster.node(node).and_then(|(_, it)| it.groups()).map(|groups| groups.replica_reports());
         reports.into_iter().flatten().skip(1).any(|report| report.alarm.is_some())
     };
     while is_damaged() && !passes_on() {

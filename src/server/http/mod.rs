@@ -8,7 +8,7 @@
 //! 3. `request::admit` checks authentication, grants, `Accept` and the query parameters.
 //! 4. For a read, `request::read` finds the Raft group and waits until that is new enough. `request::relay` sends it to
 //!    another node if this one has no replica.
-//! 5. The handler in `rest` converts between wire types and domain types, and leaves the rest to `api/`. It
+//! 5. The handler in `rest` converts between wire types and domain types, and leaves the rest to `service`. It
 //!    reads with a `Reader`, and writes with a `Submission`.
 //!
 //! For the protocols of other products, `protocol` takes the place of steps 3 and 4.
@@ -44,7 +44,7 @@ use confman_core::metrics::Metrics;
 use confman_service::features::{Caller, Client, Journal, Reader, Services};
 use confman_service::oidc::IdentityProvider;
 use confman_service::replica::ApiHandle;
-use confman_service::routing::Locator;
+use confman_service::routing::{Locator, RelayedReads};
 use rand::RngExt;
 pub use request::auth::KeyRing;
 pub use starting::{Entrance, Progress};
@@ -180,7 +180,7 @@ impl HttpState {
 
     fn publish_key_set(&self) {
         let of_tokens = self.issuers().fold(0, |all, provider| all ^ provider.digest());
-        self.main().publish_key_set(self.0.keys.digest() ^ of_tokens);
+        self.services().health.publish_key_set(self.0.keys.digest() ^ of_tokens);
     }
 
     fn issuers(&self) -> impl Iterator<Item = &IdentityProvider> {
@@ -297,14 +297,10 @@ impl RestApi {
         Box::pin(async move { Ok(answer::answer(&state, &endpoints, request).await) })
     }
 
-    /// Also executes the reads that other nodes relay to the replicas of this one.
-    pub fn with_relay(self) -> RestApi {
-        let rest = self.clone();
-        self.state
-            .services()
-            .relays
-            .set_relay(Box::new(move |replica, request| Box::pin(relay::serve(rest.clone(), replica, request))));
-        self
+    /// Executes the reads that other nodes relay to the replicas of this one. Runs as long as the node.
+    pub async fn serve_relayed(self, reads: RelayedReads) {
+        let host = self.state.host().clone();
+        reads.serve(host, move |(replica, request)| relay::serve(self.clone(), replica, request)).await;
     }
 }
 

@@ -8,8 +8,8 @@ use confman_core::base::{Level, NodeId, RequestId, StorageId, WallTime};
 use confman_core::config::MemberConfig;
 use confman_core::host::Host;
 use confman_core::model::{Command, CursorKey, Op};
-use confman_service::replica::{ApiHandle, raise_level};
-use confman_storage::apply::ApplyHandle;
+use confman_service::features::duties::Duties;
+use confman_service::health::{HealthHandle, raise_level};
 use confman_storage::log::Wal;
 use rand::RngExt;
 
@@ -92,7 +92,8 @@ pub(super) async fn form_cluster(
 /// Gives a new cluster the newest formats that all members can read, and then its secrets. The first leader that finds
 /// no secrets does this. Only the first command of each kind has an effect, so two leaders can both try. Nodes are
 /// ready once they have the secrets.
-pub(super) async fn initialize(host: Host, raft: RaftHandle, apply: ApplyHandle, api: ApiHandle, peers: PeerHandle) {
+pub(super) async fn initialize(duties: Duties, peers: PeerHandle) {
+    let Duties { host, api, raft, apply, services, .. } = duties;
     let mut rng = host.entropy.fork("cursor-key");
     let mut status = raft.subscribe();
     let mut next_warning = None;
@@ -101,10 +102,10 @@ pub(super) async fn initialize(host: Host, raft: RaftHandle, apply: ApplyHandle,
             return;
         }
         if status.borrow_and_update().role == RaftRole::Leader {
-            let step = if api.upgrade_of(&[]).waits.is_none() {
+            let step = if api.has_newest_level() {
                 Step::CreateSecrets
             } else {
-                let members = newest_levels(&api, &peers).await;
+                let members = newest_levels(&services.health, &peers).await;
                 next_step(api.level(), &members)
             };
             let write = match step {
@@ -158,9 +159,9 @@ enum Step {
 
 /// The newest level that each member reads. One that does not respond counts with the level of its last handshake. The
 /// node that has formed the cluster had a handshake with each member, so as a leader it never waits.
-async fn newest_levels(api: &ApiHandle, peers: &PeerHandle) -> BTreeMap<NodeId, Option<Level>> {
+async fn newest_levels(health: &HealthHandle, peers: &PeerHandle) -> BTreeMap<NodeId, Option<Level>> {
     let mut levels = BTreeMap::new();
-    for member in api.ask_members().await {
+    for member in health.ask_members().await {
         let reported = member.report.ok().map(|report| report.reads.newest);
         levels.insert(member.node, reported.or_else(|| peers.common_level(member.node)));
     }

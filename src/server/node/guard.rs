@@ -1,17 +1,22 @@
+//! Decides which nodes may connect.
+
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use confman_consensus::peer::{Addresses, PeerClaim, PeerGuard, PeerHandle, Refusal, RefusalCode, Versions};
-use confman_consensus::raft::{Member, RaftHandle, RaftStatus, Standing};
+use confman_consensus::raft::{Member, RaftStatus, Standing};
 use confman_core::base::limits::limits;
-use confman_core::base::{LogId, Monotonic, NodeId};
+use confman_core::base::{Level, LogId, Monotonic, NodeId};
 use confman_core::config::MemberConfig;
 use confman_core::host::{Clock, Host};
+use confman_storage::apply::ApplyHandle;
 use confman_storage::log::Wal;
 use tokio::sync::watch;
 
 use super::addresses::AddressBook;
+use super::replica::Replica;
+use super::service::StartedActors;
 
 limits! {
     /// How long the links of a removed node stay open, so that it still gets the responses to its requests.
@@ -22,6 +27,14 @@ limits! {
 
 /// The protocol versions that a node currently supports. They depend on the format level of its cluster.
 pub(super) type SpokenVersions = Box<dyn Fn() -> Versions + Send + Sync>;
+
+/// `main` is the state of group 0, and `newest` the newest level that this node reads.
+pub(super) fn spoken_versions(main: &ApplyHandle, newest: Level) -> SpokenVersions {
+    let view = main.views();
+    // The handshake refuses the versions before the previous release, at any level of the cluster.
+    let oldest = Level::OLDEST_SERVED.min(newest);
+    Box::new(move || Versions::new(view().level().max(oldest), newest))
+}
 
 /// Decides which nodes may connect to this one, before any request is accepted: the members of the cluster, each with
 /// the data directory that is recorded in the membership. A node whose data was deleted could vote twice in one term.
@@ -39,7 +52,8 @@ pub(super) struct Guard {
     configured: Vec<MemberConfig>,
     address_book: Arc<AddressBook>,
     versions: SpokenVersions,
-    raft: OnceLock<(RaftHandle, watch::Receiver<RaftStatus>)>,
+    actors: StartedActors,
+    /// All connections share it. The lock covers only the comparison.
     last_logged: Mutex<Option<Monotonic>>,
 }
 
@@ -51,23 +65,19 @@ impl Guard {
         configured: Vec<MemberConfig>,
         address_book: Arc<AddressBook>,
         versions: SpokenVersions,
+        actors: StartedActors,
     ) -> Guard {
         let clock = host.clock.clone();
-        Guard {
-            node,
-            wal,
-            clock,
-            configured,
-            address_book,
-            versions,
-            raft: OnceLock::new(),
-            last_logged: Mutex::new(None),
-        }
+        Guard { node, wal, clock, configured, address_book, versions, actors, last_logged: Mutex::new(None) }
     }
 
-    /// From now on the membership decides.
-    pub(super) fn follow(&self, raft: &RaftHandle) {
-        self.raft.set((raft.clone(), raft.subscribe())).ok();
+    /// The replica of group 0. Once it has started, its membership decides.
+    fn main(&self) -> Option<Arc<Replica>> {
+        Some(self.actors.borrow().upgrade()?.main.clone())
+    }
+
+    fn status(&self) -> Option<watch::Receiver<RaftStatus>> {
+        Some(self.main()?.raft.subscribe())
     }
 
     fn should_log(&self) -> bool {
@@ -134,8 +144,7 @@ impl PeerGuard for Guard {
     }
 
     fn members_at(&self) -> Option<LogId> {
-        let (_, status) = self.raft.get()?;
-        status.borrow().members_at
+        self.status()?.borrow().members_at
     }
 
     fn addresses(&self) -> Option<Addresses> {
@@ -147,13 +156,13 @@ impl PeerGuard for Guard {
     }
 
     fn address_of(&self, node: NodeId) -> Option<String> {
-        let (_, status) = self.raft.get()?;
-        status.borrow().members.get(&node).map(|member| member.peer.clone())
+        self.status()?.borrow().members.get(&node).map(|member| member.peer.clone())
     }
 
     fn admit(&self, peer: &PeerClaim<'_>) -> Result<(), Refusal> {
         let refuse = |what: String| Err(Refusal::new(RefusalCode::NotAdmitted, what));
-        let status = self.raft.get().map(|(_, status)| status.borrow());
+        let status = self.status();
+        let status = status.as_ref().map(watch::Receiver::borrow);
         let Some(status) = status.filter(|status| !status.members.is_empty()) else {
             // A new node may be asked before consensus has started, for example whether it can be added.
             return if self.wal.last().is_some() {
@@ -182,7 +191,8 @@ impl PeerGuard for Guard {
     }
 
     fn refused(&self, by: NodeId, refusal: &Refusal) {
-        let Some((raft, status)) = self.raft.get() else { return };
+        let Some(main) = self.main() else { return };
+        let raft = &main.raft;
         match refusal.code {
             RefusalCode::NotMember => {}
             // The refusal is already in the log, with the command to run.
@@ -192,7 +202,7 @@ impl PeerGuard for Guard {
             _ => return,
         }
         let (own_at, standing, is_of_this_cluster) = {
-            let status = status.borrow();
+            let status = raft.status();
             let known = status.members.get(&by).map(|member| member.storage);
             (status.members_at, status.standing, known == refusal.storage)
         };

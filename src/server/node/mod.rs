@@ -2,7 +2,7 @@
 //!
 //! | file | content |
 //! |---|---|
-//! | `mod` | the order in which a node starts |
+//! | `mod` | all actors and channels of a node, in the order in which they start |
 //! | `storage` | opens store, log and snapshots, and checks that they match |
 //! | `replica` | starts the actors of a replica, in any group |
 //! | `restore` | creates a new cluster from a backup |
@@ -19,7 +19,8 @@
 //! | `bootstrap` | forms new clusters |
 //! | `checks` | reports slow disks and stores, and bad links |
 //! | `groups` | runs the replicas of the other Raft groups, and drives splits and moves |
-//! | `duties` | starts what the leader of any group does by itself: the next four, hooks and rollouts |
+//! | `duties` | starts what any replica does by itself: the next five, hooks and rollouts |
+//! | `reclaimer` | frees disk space |
 //! | `timers` | publishes and reverts change requests at their times |
 //! | `shredder` | removes erased values from the files |
 //! | `upgrade` | enables the formats of a new version |
@@ -53,19 +54,22 @@ mod timers;
 mod upgrade;
 
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use confman_consensus::peer::{self, PeerHandle};
-use confman_consensus::raft::{Member, RaftHandle};
+use confman_consensus::raft::{GroupStorage, Member, RaftHandle};
 use confman_core::base::limits::limits;
-use confman_core::base::{GroupId, Level, StorageId};
+use confman_core::base::{GroupId, StorageId};
 use confman_core::config::NodeConfig;
 use confman_core::host::{BoxFuture, Host, Spawn, TaskHandle};
 pub use confman_core::metrics::{Metrics, Trouble};
 pub use confman_service::features::Journal;
-use confman_service::features::Services;
+use confman_service::features::hooks::HookOptions;
+use confman_service::features::{ServiceOptions, ServiceParts, Services};
+use confman_service::health::{HealthOptions, HistoryLimits};
 use confman_service::oidc::IdentityProvider;
+use confman_service::replica::Vault;
 pub use confman_service::secrets::MasterKeys;
 use confman_storage::apply::{ApplyError, ApplyHandle};
 use confman_storage::audit::AuditHandle;
@@ -77,12 +81,17 @@ pub use identity::IdentityError;
 use openraft::AsyncRuntime;
 pub(crate) use served::Served;
 pub use startup::Startup;
-use tokio::sync::OnceCell;
+use tokio::sync::{OnceCell, watch};
 use tracing::Instrument;
 
-use self::replica::{Place, Replica, Surroundings};
+use self::addresses::{AddressBook, AddressUpdater};
+use self::bootstrap::{check_membership, form_cluster, initialize};
+use self::guard::Guard;
+use self::replica::{Replica, ReplicaOptions};
 use self::restore::RestoreError;
 use self::served::Stopped;
+use self::service::{Actors, Service};
+use self::startup::Stage;
 use crate::http::{self, HttpState, Options as HttpOptions, RestApi};
 
 limits! {
@@ -108,7 +117,7 @@ pub struct Node {
     pub(crate) services: Arc<Services>,
     http: HttpState,
     host: Host,
-    replicas: groups::Replicas,
+    actors: Arc<Actors>,
     stopped: Arc<OnceCell<()>>,
 }
 
@@ -133,131 +142,116 @@ impl Node {
     /// Starts a node from the data of its host: recovers the store, the log and the snapshot, checks that they match,
     /// replays the committed entries, and then connects to its peers. It reports the progress to `startup`.
     pub async fn start<R: AsyncRuntime>(host: Host, config: NodeConfig, startup: &Startup) -> Result<Node, StartError> {
-        let group = GroupId::MAIN;
-        let span = tracing::info_span!("node", node = config.node.0, group = group.0);
+        let span = tracing::info_span!("node", node = config.node.0, group = GroupId::MAIN.0);
         let plain = host.clone();
         let host = Host { spawn: Arc::new(InSpan { spawn: host.spawn.clone(), span: span.clone() }), ..host };
-        Node::start_on::<R>(host, plain, config, group, startup).instrument(span).await
+        Node::start_on::<R>(host, plain, config, startup).instrument(span).await
     }
 
-    /// `plain` is the host without the span of this group.
+    /// Creates the channels of the whole node, and gives each actor its handles. `plain` is the host without the span of
+    /// group 0.
     async fn start_on<R: AsyncRuntime>(
         host: Host,
         plain: Host,
         config: NodeConfig,
-        group: GroupId,
         startup: &Startup,
     ) -> Result<Node, StartError> {
         startup.begin(&config);
         let metrics = startup.metrics();
-        let storage = identity::open(&host, &config.cluster, config.node).await?;
-        let (peer, url) = (config.peer.address.clone(), config.http.url.clone());
-        let first_member = restore::FirstMember { node: config.node, member: Member { peer, url, storage } };
-        let stores = storage::open::<R>(&host, group, &config.storage, Some((&first_member, startup))).await?;
-        let served = Served::take(&host).await?;
+        let node = config.node;
+        let members = &config.members;
 
+        // The log and the Apply actor of group 0.
+        let storage = identity::open(&host, &config.cluster, node).await?;
         let own = peer::Addresses { peer: config.peer.address.clone(), url: config.http.url.clone() };
         let member = Member { peer: own.peer.clone(), url: own.url.clone(), storage };
-        let (address_book, wakeups) = addresses::AddressBook::new(host.clock.clone(), own);
-        let service = service::Service::new(member, stores.wal.clone(), address_book.clone());
-        let (wal, configured) = (stores.wal.clone(), config.members.clone());
-        let (state, newest) = (stores.apply.views(), config.storage.newest);
-        // The handshake refuses the versions before the previous release, at any level of the cluster.
-        let oldest = Level::OLDEST_SERVED.min(newest);
-        let versions = Box::new(move || peer::Versions::new(state().level().max(oldest), newest));
-        let guard = Arc::new(guard::Guard::new(&host, config.node, wal, configured, address_book.clone(), versions));
-        let identity = peer::Identity { cluster: config.cluster.clone(), node: config.node, storage };
-        let peers = PeerHandle::start(&host, identity, config.peer.secret.clone(), guard.clone(), service.clone());
+        let first_member = restore::FirstMember { node, member: member.clone() };
+        let stores = storage::open::<R>(&host, GroupId::MAIN, &config.storage, Some((&first_member, startup))).await?;
+        let GroupStorage { wal, apply, .. } = stores.clone();
+        let served = Served::take(&host).await?;
+        wal.register(metrics);
+
+        // The connections to other nodes.
+        let (publish_actors, started) = watch::channel(Weak::new());
+        let (address_book, wakeups) = AddressBook::new(host.clock.clone(), own);
+        let versions = guard::spoken_versions(&apply, config.storage.newest);
+        let guard =
+            Guard::new(&host, node, wal.clone(), members.clone(), address_book.clone(), versions, started.clone());
+        let service = Service { own: member, wal: wal.clone(), address_book: address_book.clone(), actors: started };
+        let identity = peer::Identity { cluster: config.cluster.clone(), node, storage };
+        let peers = PeerHandle::start(&host, identity, config.peer.secret.clone(), Arc::new(guard), Arc::new(service));
+        peers.register(metrics);
         // From here on, no part of the node goes by the wall clock of this machine alone.
         let host = Host { clock: peers.clock().clone(), ..host };
         let plain = Host { clock: peers.clock().clone(), ..plain };
 
-        stores.wal.register(metrics);
-        peers.register(metrics);
+        // The Raft, Audit and API actors of group 0.
+        startup.enter(Stage::Replay { apply: apply.clone(), upto: wal.committed().map(|committed| committed.index) });
+        let vault = Arc::new(Vault::new(host.clone(), Arc::new(apply.clone()), startup.master_keys.clone()));
+        let options = ReplicaOptions { config: &config, peers: &peers, vault, traces: startup.traces(), joining: None };
+        let main = Arc::new(Replica::start::<R>(&host, stores, options).await?);
+        let raft = main.raft.clone();
 
-        let upto = stores.wal.committed().map(|committed| committed.index);
-        startup.enter(startup::Stage::Replay { apply: stores.apply.clone(), upto });
-        let journal = &startup.journal;
-        let surroundings = Surroundings {
-            config: &config,
-            peers: &peers,
-            journal,
-            traces: startup.traces(),
-            place: Place::First(startup),
-        };
-        let Replica { api, services, raft, server, audit, reclaiming, .. } =
-            Replica::start::<R>(&host, stores.clone(), surroundings).await?;
-        served.resume(&host, &raft, &stores.apply);
-        guard.follow(&raft);
-        host.spawn("peer-links", guard::end_links_of_removed(host.clone(), peers.clone(), raft.subscribe()));
-        service.bind_raft(server);
+        // The features, and the actors that a node has only once.
+        let ServiceParts { services, health, reports, own_requests, relayed_reads } =
+            Services::build(main.api.clone(), service_options(&config, startup));
+        let others = groups::Replicas::default();
         services.register(metrics);
-        checks::Checks::new(&host, &peers, &raft, &stores.apply, &service.replicas).start(metrics);
-        service.bind_api(services.clone());
-        host.spawn("state-comparison", api.clone().watch_states());
-        host.spawn("health", services.clone().watch_health());
-        let replicas = service.replicas.clone();
+        checks::Checks::new(&host, &peers, &raft, &apply, &others).start(metrics);
+        host.spawn("health", health.run());
+        host.spawn("reports", reports.run());
+        host.spawn("own-requests", services.clone().serve_own(own_requests));
+        host.spawn("expiry", services.clone().expire());
+
+        // The Rollout actor and the other duties of group 0. `groups` starts the same for each further replica.
         let context = groups::Context {
             host: plain,
             config: config.clone(),
             services: services.clone(),
-            main: stores.apply.clone(),
+            main: apply.clone(),
             peers: peers.clone(),
-            replicas: replicas.clone(),
+            replicas: others.clone(),
             traces: startup.traces(),
-            journal: journal.clone(),
+            journal: startup.journal.clone(),
             served,
-            reclaiming,
+            reclaiming: Arc::default(),
         };
+        let duties = duties::start(&host, &main, &context);
         // They share a task: a cluster of one group runs nothing for the others.
-        host.spawn(
-            "key-expiry",
-            join(api.clone().expire_api_keys(), groups::run::<R>(context, raft.clone())).map(drop),
-        );
-        let forming = bootstrap::form_cluster(
-            host.clone(),
-            (config.node, storage),
-            config.members.clone(),
-            stores.wal.clone(),
-            peers.clone(),
-            raft.clone(),
-        );
-        host.spawn("bootstrap", forming);
-        let (members, to) = (config.members.clone(), peers.clone());
-        host.spawn(
-            "membership-check",
-            bootstrap::check_membership(host.clone(), config.node, members, to, raft.clone()),
-        );
-        let updater = addresses::AddressUpdater {
+        let key_expiry = main.api.clone().expire_api_keys();
+        host.spawn("key-expiry", join(key_expiry, groups::run::<R>(context, raft.clone())).map(drop));
+
+        // The membership of this node.
+        let audit = main.audit.clone();
+        let actors = Arc::new(Actors { main, others, services: services.clone() });
+        publish_actors.send_replace(Arc::downgrade(&actors));
+        let updater = AddressUpdater {
             host: host.clone(),
-            node: config.node,
-            configured: config.members.clone(),
+            node,
+            configured: members.clone(),
             peers: peers.clone(),
             raft: raft.clone(),
             address_book,
             wakeups,
-            troubles: stores.apply.raised_troubles(),
+            troubles: apply.raised_troubles(),
         };
+        let forming = form_cluster(host.clone(), (node, storage), members.clone(), wal, peers.clone(), raft.clone());
+        let checking = check_membership(host.clone(), node, members.clone(), peers.clone(), raft.clone());
+        host.spawn("peer-links", guard::end_links_of_removed(host.clone(), peers.clone(), raft.subscribe()));
+        host.spawn("bootstrap", forming);
+        host.spawn("membership-check", checking);
         host.spawn("addresses", updater.run());
-        let initializing =
-            bootstrap::initialize(host.clone(), raft.clone(), stores.apply.clone(), api.clone(), peers.clone());
-        host.spawn("initialization", initializing);
-        let connect = |(issuer, transport)| IdentityProvider::new(&host, transport, issuer).reporting_to(metrics);
-        let options = HttpOptions {
-            follower_writes: config.requests.follower_writes,
-            per_second_max: config.requests.per_second_max,
-            monitoring: config.monitoring,
-            issuers: startup.issuers.iter().cloned().map(connect).collect(),
-            sign_in: config.sign_in,
-            protocols: config.protocols,
-            journal: journal.clone(),
-        };
+        host.spawn("initialization", initialize(duties, peers.clone()));
+
+        // The protocols.
+        let options = http_options(&host, &config, startup);
         let http = HttpState::serving(&host, services.clone(), config.api_keys, options, metrics.clone());
         http.reload_backup_keys(config.backup_keys);
+        let rest = RestApi::new(http.clone());
+        host.spawn("relayed-reads", rest.clone().serve_relayed(relayed_reads));
+        startup.done(rest);
         let router = http::router(http.clone());
-        startup.done(RestApi::new(http.clone()).with_relay());
-        let stopped = Arc::default();
-        Ok(Node { storage, services, raft, apply: stores.apply, audit, peers, router, http, host, replicas, stopped })
+        Ok(Node { storage, raft, apply, audit, peers, router, services, http, host, actors, stopped: Arc::default() })
     }
 
     /// All features of the node, for the simulator.
@@ -269,7 +263,7 @@ impl Node {
     pub fn apply_of(&self, group: GroupId) -> Option<ApplyHandle> {
         match group {
             GroupId::MAIN => Some(self.apply.clone()),
-            _ => Some(self.replicas.get(group)?.storage.apply.clone()),
+            _ => Some(self.actors.others.get(group)?.storage.apply.clone()),
         }
     }
 
@@ -299,16 +293,16 @@ impl Node {
 
     async fn stop_replicas(&self) {
         self.end_watches();
-        let (host, others) = (&self.host, self.replicas.all());
-        let mut all = Vec::from_iter(others.iter().map(|other| (&other.api, &other.raft, &other.storage.apply)));
-        all.push((self.services.main(), &self.raft, &self.apply));
+        let host = &self.host;
+        let mut all = self.actors.others.all();
+        all.push(self.actors.main.clone());
         let mut transfers = Vec::new();
-        for (api, raft, _) in &all {
+        for Replica { api, raft, .. } in all.iter().map(Arc::as_ref) {
             transfers.push(finish_and_transfer(host, api.stop(), raft.transfer_leadership(TRANSFER_TIMEOUT.get())));
         }
         join_all(transfers).await;
         let mut persisted = Vec::new();
-        for (_, raft, apply) in all {
+        for Replica { raft, storage: GroupStorage { apply, .. }, .. } in all.iter().map(Arc::as_ref) {
             // The node may also have shown the state of another replica.
             let is_complete = raft.close() && apply.status().applied >= self.services.groups.seen(apply.group());
             persisted.push(persist(host, raft, apply, is_complete));
@@ -317,6 +311,34 @@ impl Node {
         if let Some(Err(error)) = host.until(host.clock.now().after(PERSIST_TIMEOUT.get()), record).await {
             tracing::warn!(%error, "cannot record the stop: after the next start, reads wait for a leader");
         }
+    }
+}
+
+fn service_options(config: &NodeConfig, startup: &Startup) -> ServiceOptions {
+    ServiceOptions {
+        health: HealthOptions {
+            history: HistoryLimits::of(&config.history),
+            finish_upgrade_after: config.upgrade.finish_after,
+            checks: startup.metrics().checks(),
+        },
+        rollouts: config.rollouts,
+        hooks: HookOptions {
+            receivers: startup.receivers.clone(),
+            console_page: startup.receivers.as_ref().map(|_| config.console_page()),
+        },
+    }
+}
+
+fn http_options(host: &Host, config: &NodeConfig, startup: &Startup) -> HttpOptions {
+    let connect = |(issuer, transport)| IdentityProvider::new(host, transport, issuer).reporting_to(startup.metrics());
+    HttpOptions {
+        follower_writes: config.requests.follower_writes,
+        per_second_max: config.requests.per_second_max,
+        monitoring: config.monitoring.clone(),
+        issuers: startup.issuers.iter().cloned().map(connect).collect(),
+        sign_in: config.sign_in.clone(),
+        protocols: config.protocols,
+        journal: startup.journal.clone(),
     }
 }
 

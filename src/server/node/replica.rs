@@ -7,71 +7,52 @@ use confman_consensus::raft::{self, GroupStorage, RaftHandle, RaftServer, RaftSe
 use confman_core::base::LogId;
 use confman_core::config::NodeConfig;
 use confman_core::host::{Host, Traces};
-use confman_core::metrics::WeakChecks;
-use confman_service::features::duties::Duties;
-use confman_service::features::hooks::HookOptions;
-use confman_service::features::{Journal, Services};
-use confman_service::replica::{
-    ApiHandle, Backend, Formats, HistoryLimits, Identity, ReplicaOptions, State, TraceExport, Vault,
-};
-use confman_storage::apply::DiskSpace;
+use confman_service::replica::{ApiHandle, Backend, Identity, State, TraceExport, Vault};
+use confman_storage::apply::ApplyHandle;
 use confman_storage::audit::AuditHandle;
 use openraft::AsyncRuntime;
 
-use super::groups::Context;
-use super::reclaimer::{Reclaimer, Turns};
-use super::shredder::Shredder;
-use super::{StartError, Startup, backup, duties};
+use super::{StartError, backup};
 
 /// A running replica.
 pub(super) struct Replica {
     pub api: ApiHandle,
-    /// The features of the node, which all its replicas share.
-    pub services: Arc<Services>,
     pub raft: RaftHandle,
     pub server: RaftServer,
     pub audit: AuditHandle,
     pub storage: GroupStorage,
-    pub reclaiming: Turns,
 }
 
 /// What a replica gets from its node.
-pub(super) struct Surroundings<'a> {
+pub(super) struct ReplicaOptions<'a> {
     pub config: &'a NodeConfig,
     pub peers: &'a PeerHandle,
-    pub journal: &'a Journal,
+    pub vault: Arc<Vault>,
     pub traces: Option<Arc<dyn Traces>>,
-    pub place: Place<'a>,
-}
-
-pub(super) enum Place<'a> {
-    /// Group 0, which the other groups depend on. Its replica creates what all replicas of the node share.
-    First(&'a Startup),
-    Further(Joining<'a>),
+    /// `None` in group 0.
+    pub joining: Option<Joining<'a>>,
 }
 
 /// How the replica of another group than group 0 begins. See [`RaftSettings`].
+#[derive(Clone, Copy)]
 pub(super) struct Joining<'a> {
-    pub context: &'a Context,
+    /// The state of group 0.
+    pub main: &'a ApplyHandle,
     pub votes_from: LogId,
     pub is_newborn: bool,
 }
 
 impl Replica {
-    /// Replays the committed entries, and starts the actors and the duties of a leader.
+    /// Replays the committed entries, and starts the Raft, Audit and API actors. `storage` has the Apply actor.
     pub async fn start<R: AsyncRuntime>(
         host: &Host,
         storage: GroupStorage,
-        Surroundings { config, peers, journal, traces, place }: Surroundings<'_>,
+        ReplicaOptions { config, peers, vault, traces, joining }: ReplicaOptions<'_>,
     ) -> Result<Replica, StartError> {
-        let (cluster, node, group) = (&config.cluster, config.node, storage.apply.group());
-        let joining = match &place {
-            Place::First(_) => None,
-            Place::Further(joining) => Some(joining),
-        };
+        let group = storage.apply.group();
         let settings = RaftSettings {
-            cluster: cluster.clone(),
-            node,
+            cluster: config.cluster.clone(),
+            node: config.node,
             group,
             raft: config.raft.clone(),
             storage: config.storage.clone(),
@@ -81,77 +62,29 @@ impl Replica {
         let started = raft::start::<R>(host, settings, storage.clone(), peers.clone());
         let (raft, server) = started.await.map_err(StartError::Raft)?;
         let audit = AuditHandle::start(host, group, storage.apply.views());
-        let version = env!("CARGO_PKG_VERSION").to_owned();
-        let who = Identity { cluster: cluster.clone(), node, group, version, unencrypted: config.unencrypted() };
-        let state: Arc<dyn State> = Arc::new(storage.apply.clone());
-        let (vault, checks) = match &place {
-            Place::First(startup) => {
-                let vault = Vault::new(host.clone(), state.clone(), startup.master_keys.clone());
-                (Arc::new(vault), startup.metrics().checks())
-            }
-            Place::Further(joining) => (joining.context.services.main().vault().clone(), WeakChecks::default()),
+
+        let identity = Identity {
+            cluster: config.cluster.clone(),
+            node: config.node,
+            group,
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            newest_level: config.storage.newest,
+            unencrypted: config.unencrypted(),
         };
         let backend = Backend {
             consensus: Arc::new(raft.clone()),
             status: raft.subscribe(),
-            state,
+            state: Arc::new(storage.apply.clone()),
             audit: audit.clone(),
             open_backup: backup::opener(&storage, config.storage.reserve_bytes),
             open_backup_at: backup::opener_at(host, &storage, config.storage.reserve_bytes),
             peers: Arc::new(peers.clone()),
             vault,
-            parent: joining.map(|joining| Arc::new(joining.context.main.clone()) as Arc<dyn State>),
+            parent: joining.map(|joining| Arc::new(joining.main.clone()) as Arc<dyn State>),
         };
-        let export = traces.zip(config.monitoring.traces.as_ref());
-        let options = ReplicaOptions {
-            history: HistoryLimits::of(&config.history),
-            formats: Formats { newest: config.storage.newest, finish_after: config.upgrade.finish_after },
-            traces: export.map(|(traces, settings)| TraceExport { traces, sample_percent: settings.sample_percent }),
-            checks,
-        };
-        let api = ApiHandle::start(host, &config.requests, who, backend, options);
-        let reclaiming = joining.map(|joining| joining.context.reclaiming.clone()).unwrap_or_default();
-        let reclaimer = Reclaimer {
-            host: host.clone(),
-            config: config.storage.clone(),
-            storage: storage.clone(),
-            raft: raft.clone(),
-            turns: Turns::clone(&reclaiming),
-        };
-        host.spawn("reclaimer", reclaimer.run());
-        let apply = storage.apply.clone();
-        let (services, main) = match place {
-            Place::Further(Joining { context, .. }) => {
-                context.served.resume(host, &raft, &apply);
-                (context.services.clone(), context.main.clone())
-            }
-            Place::First(startup) => {
-                let hooks = HookOptions {
-                    receivers: startup.receivers.clone(),
-                    console_page: startup.receivers.as_ref().map(|_| config.console_page()),
-                };
-                (Services::new(api.clone(), config.rollouts, hooks), apply.clone())
-            }
-        };
-        services.groups.listen_to(&apply);
-        let duties = Duties {
-            host: host.clone(),
-            api: api.clone(),
-            raft: raft.clone(),
-            apply,
-            services: services.clone(),
-            main,
-        };
-        let shredder = Shredder {
-            duties: duties.clone(),
-            wal: storage.wal.clone(),
-            disk_space: DiskSpace::new(host.clone(), config.storage.reserve_bytes).reporting_to(&storage.apply),
-            segment_bytes: config.storage.segment_bytes,
-            turns: Turns::clone(&reclaiming),
-        };
-        host.spawn("shredder", shredder.run());
-        host.spawn("journal", journal.clone().follow(api.clone()));
-        duties::start(duties, config);
-        Ok(Replica { api, services, raft, server, audit, storage, reclaiming })
+        let traces = traces.zip(config.monitoring.traces.as_ref());
+        let traces = traces.map(|(traces, settings)| TraceExport { traces, sample_percent: settings.sample_percent });
+        let api = ApiHandle::start(host, &config.requests, identity, backend, traces);
+        Ok(Replica { api, raft, server, audit, storage })
     }
 }

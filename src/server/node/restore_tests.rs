@@ -1,6 +1,6 @@
 //! Restores backups, with a power loss at any time.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use confman_consensus::peer::{Addresses, PeerClaim, PeerGuard, Refusal, RefusalCode, VERSIONS};
@@ -12,11 +12,13 @@ use confman_core::model::{Key, Namespace};
 use confman_storage::log::{Wal, WalSettings};
 use futures_util::future::{Either, select};
 use rand::SeedableRng;
+use tokio::sync::watch;
 
 use super::Node;
 use super::addresses::AddressBook;
 use super::guard::Guard;
 use super::restore::{STAGED, stage};
+use super::service::Actors;
 use super::tests::{set_value, start, try_start};
 
 /// A node with some writes, and a backup from between them.
@@ -198,11 +200,11 @@ async fn the_term_is_higher_than_in_the_backup_even_with_a_wrong_clock() {
     assert!(set_value(&node, "new").await.revision.term > Term(old.last.term.0.max(3)));
 }
 
-fn guard_of(node: NodeId, wal: Wal) -> Guard {
+fn guard_of(node: NodeId, wal: Wal, actors: Weak<Actors>) -> Guard {
     let host = fake::host().host;
     let own = Addresses { peer: "10.0.0.9:7500".to_owned(), url: "http://10.0.0.9:7400".to_owned() };
     let (address_book, _) = AddressBook::new(host.clock.clone(), own);
-    Guard::new(&host, node, wal, Vec::new(), address_book, Box::new(|| VERSIONS))
+    Guard::new(&host, node, wal, Vec::new(), address_book, Box::new(|| VERSIONS), watch::channel(actors).1)
 }
 
 #[tokio::test(start_paused = true)]
@@ -212,11 +214,7 @@ async fn a_node_of_the_old_cluster_and_the_restored_one_refuse_each_other() {
     let node = start(&fake).await;
     let settings = WalSettings { segment_bytes: 4096, reserve_bytes: 0 };
     let wal = Wal::open(&fake::host().host, GroupId::MAIN, settings, None).await.expect("an empty log");
-    let guard = |of: &Node| {
-        let guard = guard_of(NodeId(1), wal.clone());
-        guard.follow(&of.raft);
-        guard
-    };
+    let guard = |of: &Node| guard_of(NodeId(1), wal.clone(), Arc::downgrade(&of.actors));
     let claim = |node: u64, of: &Node| {
         let members_at = of.raft.status().members_at;
         assert!(members_at.is_some(), "both have a membership");
@@ -243,7 +241,7 @@ async fn a_new_node_can_be_added_while_it_is_starting() {
     let old = old_cluster().await;
     let settings = WalSettings { segment_bytes: 4096, reserve_bytes: 0 };
     let wal = Wal::open(&fake::host().host, GroupId::MAIN, settings, None).await.expect("an empty log");
-    let starting = guard_of(NodeId(9), wal);
+    let starting = guard_of(NodeId(9), wal, Weak::new());
     let members_at = old.node.raft.status().members_at;
     let mut leader =
         PeerClaim { node: NodeId(1), storage: old.node.storage, members_at, addresses: None, was_called: false };

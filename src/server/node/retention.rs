@@ -6,7 +6,9 @@ use confman_core::base::limits::limits;
 use confman_core::base::{LogId, LogIndex, Monotonic, NodeId, RequestId, WallTime};
 use confman_core::host::{Host, Rng, StoreError, Work};
 use confman_core::model::{Command, Op};
-use confman_service::replica::{ApiHandle, HistoryLimits};
+use confman_service::features::duties::Duties;
+use confman_service::health::{HealthHandle, HistoryLimits};
+use confman_service::replica::ApiHandle;
 use confman_storage::apply::ApplyHandle;
 use futures_util::future::join_all;
 use rand::RngExt;
@@ -34,6 +36,7 @@ pub(super) struct Trimmer {
     raft: RaftHandle,
     apply: ApplyHandle,
     api: ApiHandle,
+    health: HealthHandle,
     rng: Rng,
     /// The last known limits of the voters.
     known: BTreeMap<NodeId, HistoryLimits>,
@@ -45,11 +48,21 @@ pub(super) struct Trimmer {
 }
 
 impl Trimmer {
-    pub(super) fn new(host: Host, own: HistoryLimits, raft: RaftHandle, apply: ApplyHandle, api: ApiHandle) -> Trimmer {
-        let rng = host.entropy.fork("retention");
-        let (next_check, next_age_check) = (Monotonic::default(), Monotonic::default());
-        let (known, checkpoints) = (BTreeMap::new(), VecDeque::new());
-        Trimmer { host, own, raft, apply, api, rng, known, checkpoints, next_check, next_age_check, steps: 1 }
+    pub(super) fn new(Duties { host, api, raft, apply, services, .. }: Duties, own: HistoryLimits) -> Trimmer {
+        Trimmer {
+            rng: host.entropy.fork("retention"),
+            host,
+            own,
+            raft,
+            apply,
+            api,
+            health: services.health.clone(),
+            known: BTreeMap::new(),
+            checkpoints: VecDeque::new(),
+            next_check: Monotonic::default(),
+            next_age_check: Monotonic::default(),
+            steps: 1,
+        }
     }
 
     pub(super) async fn run(mut self) {
@@ -121,7 +134,7 @@ impl Trimmer {
                 self.propose(Op::Tick).await;
             }
         }
-        let voters = self.api.ask_voters().await;
+        let voters = self.health.ask_voters(&self.api).await;
         self.known.retain(|node, _| voters.history.contains_key(node));
         self.known.extend(voters.history.into_iter().filter_map(|(node, limits)| Some((node, limits?))));
         let limits = self.limits();
@@ -243,8 +256,15 @@ mod tests {
         let fake = fake::host();
         let node = start_with(&fake, "").await;
         let limits = |days: u64, max_bytes| HistoryLimits { retention_ms: days * 86_400_000, max_bytes };
-        let mut trimmer =
-            Trimmer::new(fake.host.clone(), limits(7, 1 << 20), node.raft, node.apply, node.services.main().clone());
+        let duties = Duties {
+            host: fake.host.clone(),
+            api: node.services.main().clone(),
+            raft: node.raft.clone(),
+            apply: node.apply.clone(),
+            services: node.services.clone(),
+            main: node.apply.clone(),
+        };
+        let mut trimmer = Trimmer::new(duties, limits(7, 1 << 20));
         trimmer.known = [(NodeId(2), limits(30, 1 << 10)), (NodeId(3), limits(1, 1 << 30))].into();
         assert_eq!(trimmer.limits(), limits(30, 1 << 30));
         assert_eq!(trimmer.held_min(), Duration::from_secs(86_400), "at most a day");

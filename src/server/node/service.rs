@@ -1,47 +1,39 @@
-use std::sync::{Arc, OnceLock};
+//! Passes requests of other nodes to the right actor.
+
+use std::future::ready;
+use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use confman_consensus::peer::{FrameKind, PeerService};
-use confman_consensus::raft::{self, Member, RaftServer};
+use confman_consensus::raft::{self, Member};
 use confman_core::base::{GroupId, NodeId};
 use confman_core::host::BoxFuture;
 use confman_service::features::Services;
 use confman_storage::log::Wal;
+use tokio::sync::watch;
 
 use super::addresses::AddressBook;
 use super::groups::Replicas;
+use super::replica::Replica;
 
-/// Passes requests of other nodes to the right actor. Other nodes may call while this node is starting, so the actors
-/// are set later.
-pub(super) struct Service {
-    /// This node, with the addresses in its configuration.
-    own: Member,
-    wal: Wal,
-    address_book: Arc<AddressBook>,
-    raft: OnceLock<RaftServer>,
-    services: OnceLock<Arc<Services>>,
-    pub replicas: Replicas,
+/// The actors of a node that has started.
+pub(super) struct Actors {
+    /// The replica of group 0.
+    pub main: Arc<Replica>,
+    pub others: Replicas,
+    pub services: Arc<Services>,
 }
 
-impl Service {
-    pub(super) fn new(own: Member, wal: Wal, address_book: Arc<AddressBook>) -> Arc<Service> {
-        Arc::new(Service {
-            own,
-            wal,
-            address_book,
-            raft: OnceLock::new(),
-            services: OnceLock::new(),
-            replicas: Replicas::default(),
-        })
-    }
+/// The connections between nodes exist before the actors, because Raft needs them, and other nodes may call during the
+/// start. This channel brings them the actors. The node alone keeps those alive, because they hold the connections.
+pub(super) type StartedActors = watch::Receiver<Weak<Actors>>;
 
-    pub(super) fn bind_raft(&self, raft: RaftServer) {
-        assert!(self.raft.set(raft).is_ok(), "consensus is bound once");
-    }
-
-    pub(super) fn bind_api(&self, services: Arc<Services>) {
-        assert!(self.services.set(services).is_ok(), "the API is bound once");
-    }
+pub(super) struct Service {
+    /// This node, with the addresses in its configuration.
+    pub own: Member,
+    pub wal: Wal,
+    pub address_book: Arc<AddressBook>,
+    pub actors: StartedActors,
 }
 
 impl PeerService for Service {
@@ -52,46 +44,31 @@ impl PeerService for Service {
         kind: FrameKind,
         body: Bytes,
     ) -> BoxFuture<'static, Result<Bytes, String>> {
-        let starting = || -> BoxFuture<'static, Result<Bytes, String>> {
-            Box::pin(std::future::ready(Err("this node is starting: try again".to_owned())))
-        };
+        let actors = self.actors.borrow().upgrade();
         if kind == FrameKind::Group {
-            let services = self.services.get().cloned();
             return Box::pin(async move {
-                match services {
-                    Some(services) => services.handle(group, body).await,
+                match actors {
+                    Some(actors) => actors.services.handle(group, body).await,
                     None => Services::handle_while_starting(&body),
                 }
             });
         }
-        let other = self.replicas.get(group);
-        let (api, raft) = match &other {
-            Some(other) => (Some(&other.api), Some(&other.server)),
-            None if group == GroupId::MAIN => (self.services.get().map(|services| services.main()), self.raft.get()),
-            None => return Box::pin(std::future::ready(Err(format!("this node has no group {group}")))),
+        let other = actors.as_ref().and_then(|actors| actors.others.get(group));
+        if other.is_none() && group != GroupId::MAIN {
+            return Box::pin(ready(Err(format!("this node has no group {group}"))));
+        }
+        if kind == FrameKind::Probe && !raft::is_ping(&body) {
+            return Box::pin(ready(Ok(raft::answer_probe(&self.own, &self.wal, &self.address_book.members()))));
+        }
+        let Some(actors) = actors else {
+            return Box::pin(ready(Err("this node is starting: try again".to_owned())));
         };
+        let replica = other.unwrap_or_else(|| actors.main.clone());
         match kind {
-            FrameKind::Probe if !raft::is_ping(&body) => {
-                let response = raft::answer_probe(&self.own, &self.wal, &self.address_book.members());
-                Box::pin(std::future::ready(Ok(response)))
+            FrameKind::Forward | FrameKind::Status | FrameKind::Ticket => {
+                Box::pin(async move { actors.services.handle_at(&replica.api, kind, body).await })
             }
-            FrameKind::Forward | FrameKind::Status | FrameKind::Ticket => match api {
-                Some(api) => {
-                    let api = api.clone();
-                    Box::pin(async move {
-                        match kind {
-                            FrameKind::Forward => Ok(api.handle_forward(body).await),
-                            FrameKind::Ticket => Ok(api.handle_ticket(&body)),
-                            _ => Ok(api.handle_status()),
-                        }
-                    })
-                }
-                None => starting(),
-            },
-            _ => match raft {
-                Some(raft) => raft.handle(kind, body),
-                None => starting(),
-            },
+            _ => replica.server.handle(kind, body),
         }
     }
 }

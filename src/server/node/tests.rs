@@ -1,6 +1,7 @@
 //! A complete node without others, in virtual time.
 
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use confman_core::base::{RequestId, WallTime};
@@ -134,4 +135,19 @@ async fn a_clock_that_jumps_ahead_is_capped() {
     let capped = before.after(Duration::from_secs(70)).0;
     let stamped = set(&node).await.0;
     assert!((capped..capped + 1000).contains(&stamped), "{stamped}, {capped}");
+}
+
+/// A cycle of `Arc`s would keep the features alive without any task.
+#[tokio::test(start_paused = true)]
+async fn a_node_is_freed_when_its_tasks_have_ended() {
+    let fake = fake::host();
+    let node = start(&fake).await;
+    set(&node).await;
+    let features = Arc::downgrade(&node.services);
+    let groups = Arc::downgrade(&node.services.groups);
+    drop(node);
+    assert!(features.upgrade().is_some());
+    let next = fake.kill();
+    next.host.sleep(Duration::from_secs(1)).await;
+    assert_eq!((features.strong_count(), groups.strong_count()), (0, 0));
 }

@@ -8,7 +8,7 @@ use confman_core::model::{
     Applied, ClosedChange, Denial, FailedChange, Op, OpenChange, Outcome, Record, ResourceId, Review, Step, Timer,
 };
 use confman_service::features::duties::{CHECK_INTERVAL, Duties};
-use confman_service::replica::{OVERDUE_AFTER, Obstacle};
+use confman_service::health::{OVERDUE_AFTER, Obstacle, TimerStatus};
 
 limits! {
     FAILED_REPORTED_MAX: usize = 100;
@@ -64,9 +64,7 @@ pub(super) async fn run(duties: Duties) {
             remove_closed(&duties).await;
         } else {
             attempts = Attempts::default();
-            let mut status = duties.api.timer_status();
-            status.failed.clear();
-            status.overdue_timers.clear();
+            duties.services.health.report_timers(duties.apply.group(), TimerStatus::default()).await;
         }
     }
 }
@@ -98,7 +96,7 @@ fn due_timers(duties: &Duties, open: &[Record]) -> Vec<DueTimer> {
 async fn fire_all(duties: &Duties, mut due: Vec<DueTimer>, attempts: &mut Attempts) {
     attempts.sort(&mut due);
     // A wrong clock on the leader alone must fire nothing.
-    let agreed: Option<WallTime> = duties.api.ask_voters().await.time;
+    let agreed: Option<WallTime> = duties.services.health.ask_voters(&duties.api).await.time;
     for DueTimer { change, timer } in due {
         let began = duties.host.clock.now();
         let obstacle = match agreed {
@@ -142,9 +140,8 @@ async fn report(duties: &Duties, open: &[Record], attempts: &Attempts) {
         let id = &record.id.name;
         overdue.insert(id.clone(), if timer.runs(restored) { attempts.obstacle(id) } else { Obstacle::Restore });
     }
-    let mut status = duties.api.timer_status();
-    status.failed = failed.into_iter().map(|record| record.id.name).collect();
-    status.overdue_timers = overdue;
+    let failed = failed.into_iter().map(|record| record.id.name).collect();
+    duties.services.health.report_timers(duties.apply.group(), TimerStatus { failed, overdue }).await;
 }
 
 /// Each step of trimming removes some of them, but there may be more of them than steps. Timers wait for one interval at most.

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use confman_consensus::raft::{MemberChange, MembershipRequest, RaftHandle, RaftRole};
+use confman_consensus::raft::{MemberChange, MembershipRequest, RaftRole};
 use confman_core::base::limits::limits;
 use confman_core::base::{Level, RequestId, WallTime};
-use confman_core::host::Host;
 use confman_core::model::Command;
 use confman_service::features::duties::Duties;
-use confman_service::replica::{ApiHandle, Readiness, outdated_advice, raise_level};
+use confman_service::health::{outdated_advice, raise_level};
+use confman_service::replica::Readiness;
 use rand::RngExt;
 
 limits! {
@@ -21,7 +21,8 @@ limits! {
 }
 
 /// Finishes upgrades while this node is the leader. Runs until the node ends.
-pub(super) async fn finish(host: Host, api: ApiHandle, raft: RaftHandle, finish_after: Duration) {
+pub(super) async fn finish(duties: Duties, finish_after: Duration) {
+    let Duties { host, api, raft, services, .. } = &duties;
     let mut rng = host.entropy.fork("upgrade");
     let pause = (finish_after / 10).clamp(CHECK_INTERVAL_MIN.get(), CHECK_INTERVAL_MAX.get());
     let mut next_warning = host.clock.now().after(OUTDATED_WARNING_INTERVAL.get());
@@ -38,7 +39,7 @@ pub(super) async fn finish(host: Host, api: ApiHandle, raft: RaftHandle, finish_
         if raft.status().role != RaftRole::Leader || !api.is_initialized() {
             continue;
         }
-        let upgrade = api.upgrade().await;
+        let upgrade = services.health.upgrade().await;
         if upgrade.waits.is_none() {
             // This version knows no newer level.
             return;
@@ -55,7 +56,7 @@ pub(super) async fn finish(host: Host, api: ApiHandle, raft: RaftHandle, finish_
                 Err(error) => tracing::debug!(%error, "cannot finish the upgrade yet"),
             }
         } else {
-            hand_over_if_outdated(&host, &api, &raft).await;
+            hand_over_if_outdated(&duties).await;
         }
     }
 }
@@ -63,25 +64,25 @@ pub(super) async fn finish(host: Host, api: ApiHandle, raft: RaftHandle, finish_
 /// Gives another group the level of group 0, while this node leads it.
 pub(super) async fn follow(duties: Duties) {
     loop {
-        if duties.api.upgrade_of(&[]).waits.is_none() {
+        if duties.api.has_newest_level() {
             return;
         }
         let level = duties.services.main().level();
         if duties.is_leader() && level > duties.api.level() {
             drop(duties.write(&duties.api, raise_level(level)).await);
         } else if duties.is_leader() {
-            hand_over_if_outdated(&duties.host, &duties.api, &duties.raft).await;
+            hand_over_if_outdated(&duties).await;
         }
         duties.host.sleep(CHECK_INTERVAL_MIN.get()).await;
     }
 }
 
 /// A leader that can neither serve nor raise its level would stop all writes. The previous release serves that level.
-async fn hand_over_if_outdated(host: &Host, api: &ApiHandle, raft: &RaftHandle) {
+async fn hand_over_if_outdated(Duties { host, api, raft, services, .. }: &Duties) {
     if api.outdated_level().is_none() {
         return;
     }
-    let Some(node) = api.older_voter().await else { return };
+    let Some(node) = services.health.older_voter(api).await else { return };
     let request = MembershipRequest { change: MemberChange::Lead { node }, force: false };
     match raft.change_membership(request, host.clock.now().after(PROPOSAL_TIMEOUT.get())).await {
         Ok(_) => tracing::info!(to = node.0, "transferred the leadership to a node that serves this format level"),

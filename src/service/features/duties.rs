@@ -13,6 +13,7 @@ use confman_storage::keys::StateView;
 use rand::RngExt;
 
 use super::Services;
+use crate::health::HealthHandle;
 use crate::replica::{ApiHandle, LeaderRequest, OnFollower, WriteError};
 use crate::rollouts::Leader;
 
@@ -71,6 +72,10 @@ impl Duties {
 impl Leader for Duties {
     fn replica(&self) -> &ApiHandle {
         &self.api
+    }
+
+    fn health(&self) -> &HealthHandle {
+        &self.services.health
     }
 
     fn leadership(&self) -> Option<u64> {

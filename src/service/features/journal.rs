@@ -15,6 +15,7 @@ use futures_util::future::join_all;
 use serde_json::{Value, json};
 
 use crate::replica::{ApiHandle, ReadError};
+use crate::routing::Locator;
 
 limits! {
     /// For each kind and group, so that a storm of elections does not displace the restarts.
@@ -135,9 +136,10 @@ impl Journal {
         }
     }
 
-    /// The report of the node with this replica of group 0. It needs no leader, and no other node.
-    pub async fn debug_report(&self, main: &ApiHandle) -> DebugReport {
-        let replicas = join_all(Vec::from_iter(main.all_replicas().map(describe))).await;
+    /// The report of this node. It needs no leader, and no other node.
+    pub async fn debug_report(&self, groups: &Locator) -> DebugReport {
+        let main = groups.main();
+        let replicas = join_all(groups.all_replicas().into_iter().map(describe)).await;
         let memory = self.lock();
         let mut warnings: Vec<_> = memory.warnings.values().flatten().cloned().collect();
         warnings.sort_by(|one, other| one.time.cmp(&other.time));

@@ -1,10 +1,10 @@
 //! What protocols call. It works on any node, whichever groups it has.
 
+pub(crate) mod backup;
 pub(crate) mod caller;
 pub(crate) mod compare;
 pub mod duties;
 pub(crate) mod feed;
-pub(crate) mod health;
 pub mod hooks;
 pub(crate) mod journal;
 pub(crate) mod reader;
@@ -15,6 +15,7 @@ pub(crate) mod search;
 pub(crate) mod secrets;
 pub(crate) mod services;
 pub(crate) mod submit;
+pub(crate) mod tickets;
 pub(crate) mod warnings;
 
 pub use self::caller::{Caller, Credentials, Ended, Proof};
@@ -25,6 +26,6 @@ pub use self::reader::{Client, Disclosed, ReadOptions, Reader, Refusal, Resource
 pub use self::recent::{RecentFilter, RecentPage};
 pub use self::repairs::EarlierValue;
 pub use self::secrets::KeyStatus;
-pub use self::services::Services;
+pub use self::services::{ServiceOptions, ServiceParts, Services};
 pub use self::submit::{Intent, Submission, SubmitError};
 pub use self::warnings::{WriteSummary, plain_over_secret};

@@ -4,10 +4,11 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_consensus::peer::FrameKind;
 use confman_core::base::GroupId;
-use confman_core::host::BoxFuture;
 use serde::{Deserialize, Serialize};
 
+use super::backup::{Section, SectionAt};
 use super::hooks::{EffectiveHookLag, HookLag};
 use super::recent::{ExplainFailures, RecentWithReverts};
 use super::repairs::{ExamineWrite, FindDefaultStages, GetEarlierValues};
@@ -15,6 +16,7 @@ use super::search::SearchQuery;
 use super::secrets::ListMasterKeys;
 use super::services::Services;
 use super::warnings::WarningsQuery;
+use crate::replica::ApiHandle;
 use crate::replica::read::effective::InheritedQuery;
 use crate::replica::write::forward;
 use crate::rollouts::GetFollowers;
@@ -22,8 +24,8 @@ use crate::rollouts::requests::{
     FindAffected, GetBoundRollout, GetCheckedRollout, GetOffer, GetPosition, GetReportsWithCourses, GetSuspects,
 };
 use crate::routing::audit::{AuditQuery, AuditValues, VerifyChain};
-use crate::routing::backup::{Section, SectionAt};
-use crate::routing::changes::{AwaitIndex, ChangesAfter};
+use crate::routing::change_sources::ChangesAfter;
+use crate::routing::changes::AwaitIndex;
 use crate::routing::excerpts::ExcerptQuery;
 use crate::routing::gateway::{Head, LastChange, RemoteWrite};
 use crate::routing::inherited::{AncestorsEver, InheritedBy};
@@ -34,10 +36,10 @@ use crate::routing::relay::Relay;
 use crate::routing::rpc::{AnyRpc, Ask, BoundRpc, NodeRpc, Rpc};
 use crate::routing::state::GetState;
 use crate::routing::streams::{DiscardStream, KeepStream, NextPiece};
-use crate::routing::transport::{GetReadied, Loopback};
+use crate::routing::transport::GetReadied;
 use crate::routing::tree::IndexedBranchQuery;
 use crate::routing::violations::{CheckEntries, Heirs, LackingKeys};
-use crate::routing::{EntryQuery, ResourceQuery};
+use crate::routing::{EntryQuery, OwnRequests, ResourceQuery};
 
 /// Declares an enum of requests. It compiles only if each variant has the tag with which its type is sent.
 macro_rules! requests {
@@ -189,6 +191,25 @@ impl Question {
 }
 
 impl Services {
+    /// Serves the requests that this node sends to itself, like those of other nodes. Runs as long as the node.
+    pub async fn serve_own(self: Arc<Self>, requests: OwnRequests) {
+        let handle = |(group, body)| {
+            let services = self.clone();
+            async move { services.handle(group, body).await }
+        };
+        requests.serve(self.groups.host().clone(), handle).await;
+    }
+
+    /// Serves a forwarded write, a ticket, or a request for the status that another node has sent to a replica.
+    pub async fn handle_at(&self, replica: &ApiHandle, kind: FrameKind, body: Bytes) -> Result<Bytes, String> {
+        match kind {
+            FrameKind::Forward => Ok(replica.handle_forward(body).await),
+            FrameKind::Ticket => Ok(self.tickets.handle_ticket(&body)),
+            FrameKind::Status => Ok(self.health.handle_status(replica)),
+            _ => Err(format!("a request of kind {kind:?} is for Raft")),
+        }
+    }
+
     /// Serves a request of another node.
     pub async fn handle(&self, group: GroupId, body: Bytes) -> Result<Bytes, String> {
         let streams = &self.transport.streams;
@@ -226,12 +247,6 @@ impl Services {
             GroupRequest::Ask(request) => Ok(request.respond(&None)),
             _ => Err("this node is starting: try again".to_owned()),
         }
-    }
-}
-
-impl Loopback for Services {
-    fn serve(self: Arc<Self>, group: GroupId, body: Bytes) -> BoxFuture<'static, Result<Bytes, String>> {
-        Box::pin(async move { self.handle(group, body).await })
     }
 }
 

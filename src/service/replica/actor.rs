@@ -1,42 +1,32 @@
 //! The API actor.
 
-use std::collections::BTreeMap;
 use std::future::poll_fn;
-use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex, OnceLock, Weak};
+use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
 use bytes::Bytes;
 use confman_consensus::raft::{Changed, MembershipRequest, Steps};
 use confman_core::base::limits::limits;
-use confman_core::base::{GroupId, LogIndex, Monotonic, NodeId};
+use confman_core::base::{GroupId, Level, LogIndex, Monotonic, NodeId};
 use confman_core::config::{RequestConfig, Unencrypted};
 use confman_core::host::{BoxFuture, Host};
-use confman_core::metrics::{Durations, WeakChecks};
+use confman_core::metrics::Durations;
 use confman_core::model::{Applied, Write};
-use confman_core::wire::{AlarmKind, Warning};
 use confman_storage::keys::ReferrerIndex;
-use confman_storage::watch::Hub;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::backend::Backend;
 use super::backup::BACKUPS_MAX;
-use super::cluster::timers::TimerStatus;
-use super::cluster::upgrade::Formats;
-use super::cluster::{HistoryLimits, StickyAlarms};
 use super::prepare::schemas::SchemaChecks;
-use super::read::watch::{self, Changes};
 use super::rolling::RollingChanges;
-use super::siblings::Siblings;
-use super::tickets::Tickets;
-use super::unconfirmed::UnconfirmedIndex;
+use super::unconfirmed::UnconfirmedCache;
 use super::vault::Vault;
 use super::write::forward::{self, ForwardReply, ForwardRequest};
 use super::write::log_time::LogTime;
 use super::write::trace::{TraceExport, Tracer};
-use super::write::{Done, LeaderRequest, OnFollower, Operation, Routing, WriteError};
+use super::write::{Done, LeaderRequest, OnFollower, Operation, WriteError, WritePath};
 
 limits! {
     /// The reads of polls that can use a thread at the same time. The other threads remain for people and the leader.
@@ -58,18 +48,9 @@ pub struct Identity {
     pub group: GroupId,
     /// The version of this node.
     pub version: String,
+    /// The newest format level that it reads.
+    pub newest_level: Level,
     pub unencrypted: Unencrypted,
-}
-
-/// What a replica gets from the configuration and the other parts of its node.
-#[derive(Default)]
-pub struct ReplicaOptions {
-    pub history: HistoryLimits,
-    pub formats: Formats,
-    /// `None` if the node exports no traces.
-    pub traces: Option<TraceExport>,
-    /// The checks of the whole node. Only the replica of group 0 reports them.
-    pub checks: WeakChecks,
 }
 
 /// The handle of the API actor. Cheap to clone.
@@ -79,59 +60,27 @@ pub struct ApiHandle {
     pub(crate) shared: Arc<Shared>,
 }
 
-/// State that handles use without a message to the actor.
+/// What all handles of a replica have in common: its settings, the layers below it, its limits, and caches of its state.
 pub(crate) struct Shared {
     pub host: Host,
     pub identity: Identity,
     pub backend: Backend,
     pub write_timeout: Duration,
     pub read_timeout: Duration,
-    /// See [`ApiHandle::publish_key_set`].
-    pub key_set: AtomicU64,
-    pub sticky_alarms: Mutex<StickyAlarms>,
-    /// The number of alarms of each kind in the last comparison of all members. Only the leader compares them.
-    pub compared_alarms: Mutex<BTreeMap<AlarmKind, u32>>,
     pub write_times: Durations,
     pub tracer: Arc<Tracer>,
-    /// The time of the last complete backup, in Unix milliseconds, or 0.
-    pub last_backup: AtomicU64,
+    pub log_time: LogTime,
+    /// The turns of backups.
     pub backups: Arc<Semaphore>,
-    /// The highest share of a quota that is used, as the bits of an `f64`.
-    pub quota_used: AtomicU64,
-    /// The schemas of descendants that only warn.
-    pub advice: Arc<SchemaChecks>,
-    /// The entries that refer to others, for the warnings of a write.
-    pub referrers: Arc<tokio::sync::Mutex<ReferrerIndex>>,
-    /// The entries of unconfirmed change requests, for the same.
-    pub unconfirmed: Mutex<Arc<UnconfirmedIndex>>,
-    pub rolling: Arc<RollingChanges>,
     /// See [`ApiHandle::look_for_poll`].
     pub poll_reads: Semaphore,
-    pub timers: Mutex<TimerStatus>,
-    pub checks: WeakChecks,
-    /// The warning about log time in the last comparison of all members.
-    pub log_time_ahead: Mutex<Option<Warning>>,
-    pub watches: Hub,
-    pub tickets: Tickets,
-    pub log_time: LogTime,
-    pub history: HistoryLimits,
-    pub formats: Formats,
-    pub started: Monotonic,
-    /// The other groups. Used only in group 0.
-    pub siblings: OnceLock<Weak<dyn Siblings>>,
-}
-
-/// A handle that does not keep the actor alive.
-#[derive(Clone)]
-pub(crate) struct WeakApi {
-    inbox: mpsc::WeakSender<Msg>,
-    shared: Weak<Shared>,
-}
-
-impl WeakApi {
-    pub fn upgrade(&self) -> Option<ApiHandle> {
-        Some(ApiHandle { inbox: self.inbox.upgrade()?, shared: self.shared.upgrade()? })
-    }
+    /// The schemas of descendants that only warn.
+    pub advice: Arc<SchemaChecks>,
+    /// The entries that refer to others, for the warnings of a write. A reader holds the lock while it brings the index
+    /// up to date on another thread, so that this work is done once.
+    pub referrers: Arc<tokio::sync::Mutex<ReferrerIndex>>,
+    pub unconfirmed: UnconfirmedCache,
+    pub rolling: Arc<RollingChanges>,
 }
 
 type Reply = oneshot::Sender<Result<Done, WriteError>>;
@@ -142,63 +91,41 @@ enum Msg {
 }
 
 impl ApiHandle {
-    /// Starts the actor.
+    /// Starts the actor. `traces` is `None` if the node exports none.
     pub fn start(
         host: &Host,
         config: &RequestConfig,
         identity: Identity,
         backend: Backend,
-        options: ReplicaOptions,
+        traces: Option<TraceExport>,
     ) -> ApiHandle {
-        let ReplicaOptions { history, formats, traces, checks } = options;
         let (inbox, messages) = mpsc::channel(API_INBOX_MAX.get());
         let in_flight_max = config.in_flight_max.max(1);
         if traces.is_some() {
             backend.consensus.follow_replication();
         }
         let tracer = Arc::new(Tracer::new(host, traces));
-        let routing = Arc::new(Routing::new(host.clone(), identity.clone(), backend.clone(), tracer.clone()));
-        let log_time = LogTime::start(routing.clone());
-        let actor = Actor { routing, in_flight_max, in_flight: FuturesUnordered::new(), stopping: Vec::new() };
+        let write_path = Arc::new(WritePath::new(host.clone(), identity.clone(), backend.clone(), tracer.clone()));
+        let log_time = LogTime::start(write_path.clone());
+        let actor = Actor { write_path, in_flight_max, in_flight: FuturesUnordered::new(), stopping: Vec::new() };
         host.spawn("api", actor.run(messages));
-        let state = backend.state.clone();
-        let changes =
-            |shared: &Weak<Shared>| Changes(state, WeakApi { inbox: inbox.downgrade(), shared: shared.clone() });
-        let shared = Arc::new_cyclic(|shared| Shared {
+        let shared = Arc::new(Shared {
             host: host.clone(),
             identity,
             backend,
             write_timeout: config.write_timeout,
             read_timeout: config.read_timeout,
-            key_set: AtomicU64::new(0),
-            sticky_alarms: Mutex::default(),
-            compared_alarms: Mutex::default(),
             write_times: Durations::default(),
             tracer,
-            last_backup: AtomicU64::new(0),
-            quota_used: AtomicU64::new(0),
+            log_time,
+            backups: Arc::new(Semaphore::new(BACKUPS_MAX.get())),
+            poll_reads: Semaphore::new(POLL_READS_MAX.get()),
             advice: Arc::default(),
             referrers: Arc::default(),
-            unconfirmed: Mutex::default(),
+            unconfirmed: UnconfirmedCache::default(),
             rolling: Arc::default(),
-            poll_reads: Semaphore::new(POLL_READS_MAX.get()),
-            timers: Mutex::default(),
-            checks,
-            log_time_ahead: Mutex::default(),
-            backups: Arc::new(Semaphore::new(BACKUPS_MAX.get())),
-            watches: Hub::new(host, Arc::new(changes(shared)), watch::encode_event),
-            tickets: Tickets::new(host.entropy.fork("watch-ticket")),
-            log_time,
-            history,
-            formats,
-            started: host.clock.now(),
-            siblings: OnceLock::new(),
         });
         ApiHandle { inbox, shared }
-    }
-
-    pub(crate) fn downgrade(&self) -> WeakApi {
-        WeakApi { inbox: self.inbox.downgrade(), shared: Arc::downgrade(&self.shared) }
     }
 
     /// The identity of this node.
@@ -301,7 +228,7 @@ impl ApiHandle {
 }
 
 struct Actor {
-    routing: Arc<Routing>,
+    write_path: Arc<WritePath>,
     in_flight_max: usize,
     /// They run in the task of the actor, so that the results of a batch wake one task.
     in_flight: FuturesUnordered<BoxFuture<'static, ()>>,
@@ -363,8 +290,8 @@ impl Actor {
         if self.in_flight.len() >= self.in_flight_max {
             return answer(reply, Err(WriteError::Overloaded));
         }
-        let routing = self.routing.clone();
-        self.in_flight.push(Box::pin(async move { answer(reply, routing.send(&request, deadline).await) }));
+        let write_path = self.write_path.clone();
+        self.in_flight.push(Box::pin(async move { answer(reply, write_path.send(&request, deadline).await) }));
     }
 }
 

@@ -1,5 +1,6 @@
+//! The backup of one replica.
+
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use confman_core::base::limits::limits;
@@ -30,7 +31,6 @@ pub struct Backup {
     /// Why the groups in it are not at one moment, if they are not.
     pub warning: Option<String>,
     bytes: BoxStream<'static, Result<Bytes, String>>,
-    shared: Arc<Shared>,
     _permit: OwnedSemaphorePermit,
 }
 
@@ -43,11 +43,7 @@ impl Backup {
     /// The next bytes of the file, or `None` at its end. An error is final: the file is then incomplete, and readers
     /// detect the missing end.
     pub async fn next(&mut self) -> Result<Option<Bytes>, String> {
-        let next = self.bytes.try_next().await?;
-        if next.is_none() {
-            self.shared.last_backup.store(self.shared.host.clock.wall().0, Ordering::Relaxed);
-        }
-        Ok(next)
+        self.bytes.try_next().await
     }
 }
 
@@ -69,6 +65,6 @@ impl ApiHandle {
                 host.until(self.read_deadline(), (backend.open_backup_at)(time)).await.unwrap_or(Err(unavailable))?
             }
         };
-        Ok(Backup { revision, warning: None, bytes, shared: self.shared.clone(), _permit: permit })
+        Ok(Backup { revision, warning: None, bytes, _permit: permit })
     }
 }

@@ -14,19 +14,16 @@ pub(crate) mod actor;
 mod api_keys;
 pub(crate) mod backend;
 pub(crate) mod backup;
-pub(crate) mod cluster;
 mod codec;
 mod events;
 mod makers;
-mod metrics;
 mod people;
 #[cfg(test)]
 mod pinned;
 pub(crate) mod prepare;
 pub(crate) mod read;
+pub(crate) mod readiness;
 pub(crate) mod rolling;
-pub(crate) mod siblings;
-mod tickets;
 pub(crate) mod unconfirmed;
 pub(crate) mod vault;
 pub(crate) mod write;
@@ -43,20 +40,14 @@ pub use confman_storage::keys::{
 };
 pub use confman_storage::watch::Filter;
 
-pub use self::actor::{ApiHandle, Identity, ReplicaOptions};
+pub use self::actor::{ApiHandle, Identity};
 pub use self::backend::{Backend, Consensus, OpenBackup, OpenedBackup, Peers, State};
 pub use self::backup::{Backup, OpenBackupAt};
-pub use self::cluster::group_view::GroupView;
-pub use self::cluster::handicaps::report_handicaps;
-pub use self::cluster::timers::{OVERDUE_AFTER, Obstacle};
-pub use self::cluster::upgrade::{Formats, Reads, Upgrade, Waits, outdated_advice, raise_level};
-pub use self::cluster::{
-    Alarm, ClusterView, GroupReport, HistoryLimits, MemberView, NodeReport, Readiness, VoterReports,
-};
 pub use self::read::fresh::Freshness;
 pub use self::read::list::{ListAnswer, ListRequest, UnreadEntries};
 pub use self::read::past::{DiffAnswer, HistoryAnswer, Moment};
 pub use self::read::{AuditAnswer, PageRequest, ReadAnswer, ReadError};
+pub use self::readiness::{GroupReport, Readiness};
 pub use self::vault::{Keys, Vault};
 pub use self::write::trace::TraceExport;
 pub use self::write::{LeaderRequest, OnFollower, WriteError};

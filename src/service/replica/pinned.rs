@@ -4,11 +4,10 @@ use confman_core::base::TraceContext;
 use confman_core::base::pins::Pins;
 use confman_core::model::{Key, LabelFilter, Namespace, ValueType};
 
-use super::cluster::NodeReport;
-use super::cluster::health::Health;
 use super::read::cursor::{Cursor, Query};
 use super::read::past::Moment;
 use super::write::forward::{self, ForwardReply, ForwardRequest};
+use crate::health::{NodeConditions, NodeReport};
 
 #[test]
 fn forwarded_writes_and_status() {
@@ -19,7 +18,7 @@ fn forwarded_writes_and_status() {
         pins.check_with("Envelope", &mut |body: u64, observed| {
             observed.fact("sent as", &hex::encode(forward::encode(&body)));
         });
-        pins.check::<(NodeReport, Health)>("Status");
+        pins.check::<(NodeReport, NodeConditions)>("Status");
         pins.check::<confman_core::metrics::Trouble>("Trouble");
     });
 }

@@ -3,7 +3,7 @@
 //! Each write asks, so the entries are kept in memory. They are read again only after a step of a change request.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use confman_core::base::{LogId, LogIndex};
 use confman_core::host::StoreError;
@@ -57,9 +57,20 @@ impl TimedChange {
     }
 }
 
+/// The last index that was made. The lock covers only the exchange of the pointer: any write may find the index out of
+/// date, and none should wait for an actor to replace it.
+#[derive(Default)]
+pub(crate) struct UnconfirmedCache(Mutex<Arc<UnconfirmedIndex>>);
+
+impl UnconfirmedCache {
+    fn lock(&self) -> MutexGuard<'_, Arc<UnconfirmedIndex>> {
+        self.0.lock().expect("no holder of this lock can panic")
+    }
+}
+
 /// The change requests with timers in one state.
 #[derive(Default)]
-pub(crate) struct UnconfirmedIndex {
+struct UnconfirmedIndex {
     /// See [`StateView::open_changes_tag`].
     tag: Option<Arc<()>>,
     by_id: BTreeMap<String, Arc<TimedChange>>,
@@ -155,15 +166,11 @@ impl ApiHandle {
 
     async fn current_unconfirmed_index(&self) -> Result<Arc<UnconfirmedIndex>, ReadError> {
         let view = self.view_for_warnings()?;
-        let mut index = self.unconfirmed_index().clone();
+        let mut index = self.shared.unconfirmed.lock().clone();
         if !index.is_of(&view) {
             index = Arc::new(self.look(&view, move |view| Ok(index.updated(view)?)).await?);
-            *self.unconfirmed_index() = index.clone();
+            *self.shared.unconfirmed.lock() = index.clone();
         }
         Ok(index)
-    }
-
-    fn unconfirmed_index(&self) -> MutexGuard<'_, Arc<UnconfirmedIndex>> {
-        self.shared.unconfirmed.lock().expect("no holder of this lock can panic")
     }
 }

@@ -9,7 +9,7 @@ use confman_consensus::raft::Age;
 use confman_core::base::limits::limits;
 use confman_core::base::{GroupId, Level, LogId, Monotonic, NodeId};
 use confman_core::config::RolloutWaits;
-use confman_core::host::Host;
+use confman_core::host::{Host, Work};
 use confman_core::model::Namespace;
 use futures_util::{StreamExt, stream};
 use serde::de::DeserializeOwned;
@@ -20,8 +20,8 @@ use super::offer::{Followed, Offer, Position};
 use super::requests::{
     FindAffected, GetBoundRollout, GetCheckedRollout, GetOffer, GetPosition, GetReportsWithCourses, GetSuspects,
 };
-use super::store::ReportQuery;
-use super::{RolloutTable, serve};
+use super::store::{ReportQuery, ReportStore};
+use super::{ReportHandle, RolloutTable, serve};
 use crate::replica::write::forward;
 use crate::replica::{ReadError, Readiness};
 use crate::routing::Wanted;
@@ -48,8 +48,9 @@ pub struct Rollouts {
     transport: Arc<Transport>,
     gateway: Arc<Gateway>,
     table: Arc<RolloutTable>,
+    pub(super) reports: ReportHandle,
     /// When this node began to take reports.
-    pub(super) started: Monotonic,
+    started: Monotonic,
     pub(super) waits: RolloutWaits,
 }
 
@@ -59,6 +60,7 @@ impl Rollouts {
         contacts: &Arc<Contacts>,
         transport: &Arc<Transport>,
         gateway: &Arc<Gateway>,
+        reports: ReportHandle,
         waits: RolloutWaits,
     ) -> Rollouts {
         Rollouts {
@@ -67,6 +69,7 @@ impl Rollouts {
             transport: transport.clone(),
             gateway: gateway.clone(),
             table: Arc::default(),
+            reports,
             started: groups.host().clock.now(),
             waits,
         }
@@ -78,6 +81,16 @@ impl Rollouts {
 
     pub(super) fn host(&self) -> &Host {
         self.groups.host()
+    }
+
+    /// Reads the reports of this node on another thread. `read` also gets the time.
+    pub(super) async fn read_reports<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&ReportStore, Monotonic) -> T + Send + 'static,
+    ) -> T {
+        let reports = self.reports.snapshot().await;
+        let now = self.host().clock.now();
+        self.host().offload(Work::Compute, move || read(&reports, now)).await
     }
 
     /// The format level of the cluster, as far as this node has applied it.
@@ -229,22 +242,24 @@ impl Rollouts {
 
     /// Begins to send the reports of this node.
     pub(crate) async fn send_reports(&self, query: ReportQuery) -> Result<Piece, ReadError> {
-        let reports = self.encoded_reports(query).await;
+        let started = self.started;
+        let encode = move |reports: &ReportStore, now: Monotonic| {
+            let reports = NodeReports { uptime: now.since(started), reports: reports.select(&query, now) };
+            forward::encode(&ReportsWithCourses::from(reports))
+        };
+        let reports = self.read_reports(encode).await;
         self.transport.streams.begin(self.host(), stream::iter([Ok(reports)]).boxed()).await
     }
 
     /// Begins to send the response to [`GetFollowers`](super::GetFollowers).
     pub(crate) async fn send_followers(&self, namespaces: BTreeSet<Namespace>) -> Result<Piece, ReadError> {
-        let table = self.table.clone();
-        let now = self.host().clock.now();
-        let encode = move || forward::encode(&table.reports().last_polls(namespaces, now));
-        let polls = self.host().offload(confman_core::host::Work::Compute, encode).await;
+        let polls = self.read_reports(|reports, now| forward::encode(&reports.last_polls(namespaces, now))).await;
         self.transport.streams.begin(self.host(), stream::iter([Ok(polls)]).boxed()).await
     }
 
     /// Begins to send the response to [`GetSuspects`].
     pub(crate) async fn send_suspects(&self) -> Result<Piece, ReadError> {
-        let namespaces = forward::encode(&self.own_suspects().await);
+        let namespaces = self.read_reports(|reports, _| forward::encode(&reports.suspects())).await;
         self.transport.streams.begin(self.host(), stream::iter([Ok(namespaces)]).boxed()).await
     }
 

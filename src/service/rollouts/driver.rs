@@ -1,4 +1,8 @@
-//! The leader drives rolling change requests: it collects reports, and proposes what `stage` and `pick` decide.
+//! The Rollout actor. Each replica has one, which drives the rolling change requests of its group while it leads: it
+//! collects reports, and proposes what `stage` and `pick` decide.
+//!
+//! It has no inbox, because a timer starts each round, and all that it acts on is in the log or in the reports. It tells
+//! the Health actor which steps are overdue.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +22,8 @@ use super::stage::{Decision, Round, Tracker};
 use super::store::ReportQuery;
 use super::timing::{Disruptions, Timing};
 use super::{Rollouts, objection, serve};
-use crate::replica::{ApiHandle, OVERDUE_AFTER, Obstacle, WriteError};
+use crate::health::{HealthHandle, OVERDUE_AFTER, Obstacle, Overdue};
+use crate::replica::{ApiHandle, WriteError};
 
 limits! {
     /// Collecting reports costs the nodes time for each instance, so a round with many is followed by a pause.
@@ -29,6 +34,7 @@ limits! {
 /// A replica that drives the rollouts of its group while it leads.
 pub trait Leader: Sync {
     fn replica(&self) -> &ApiHandle;
+    fn health(&self) -> &HealthHandle;
     /// A number that changes with each election. `None` unless the replica leads, and has caught up.
     fn leadership(&self) -> Option<u64>;
     /// The records of kind [`OpenChange`].
@@ -81,13 +87,14 @@ impl Rollouts {
             if let Some(driver) = &mut driver {
                 driver.round().await;
             }
-            leader.replica().timer_status().overdue_rollouts = driver.as_ref().map(Driver::overdue).unwrap_or_default();
+            let overdue = driver.as_ref().map(Driver::overdue).unwrap_or_default();
+            leader.health().report_rollouts(leader.replica().identity().group, overdue).await;
         }
     }
 }
 
 impl<L: Leader> Driver<'_, L> {
-    fn overdue(&self) -> BTreeMap<String, Obstacle> {
+    fn overdue(&self) -> Overdue {
         let now = self.rollouts.host().clock.now();
         let overdue = self.blocked.iter().filter(|(_, blocked)| now.since(blocked.since) > OVERDUE_AFTER.get());
         overdue.map(|(id, blocked)| (id.clone(), blocked.obstacle)).collect()
@@ -102,7 +109,7 @@ impl<L: Leader> Driver<'_, L> {
             return self.disruptions.skip_round();
         }
         // A wrong clock on the leader alone must pass and abort nothing.
-        let agreed = self.leader.replica().ask_voters().await.time;
+        let agreed = self.leader.health().ask_voters(self.leader.replica()).await.time;
         let now = host.clock.now();
         let waits = self.rollouts.waits;
         let namespaces = rolling.iter().flat_map(RolloutView::namespaces).collect();

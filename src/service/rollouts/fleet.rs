@@ -3,17 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use bytes::Bytes;
 use confman_core::base::limits::limits;
 use confman_core::base::{LogId, NodeId};
-use confman_core::host::Work;
 use confman_core::model::{Fate, Namespace, Qualifier, StageId};
 use futures_util::future::{join_all, try_join};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 
 use super::canaries::{Candidate, Eligibility, RolloutView};
-use super::collected::{CollectedReports, NodeReports, ReportsWithCourses};
+use super::collected::{CollectedReports, NodeReports};
 use super::counts::{self, FleetCounts, Guard};
 use super::failing::{self, Failure, Suspects};
 use super::offer::Followed;
@@ -27,7 +25,6 @@ use super::store::ReportQuery;
 use super::turnover::is_between_workers;
 use super::{Rollouts, objection};
 use crate::replica::ReadError;
-use crate::replica::write::forward;
 use crate::routing::Wanted;
 
 limits! {
@@ -178,11 +175,6 @@ impl Rollouts {
         suspects
     }
 
-    pub(super) async fn own_suspects(&self) -> BTreeSet<Namespace> {
-        let rollouts = self.clone();
-        self.host().offload(Work::Compute, move || rollouts.table().reports().suspects()).await
-    }
-
     /// The instances of these namespaces that fail, and those that need a restart. It skips the `unreachable` nodes, and adds
     /// those that do not respond.
     pub(crate) async fn failures(
@@ -207,19 +199,6 @@ impl Rollouts {
     ) -> Result<FleetCounts, ReadError> {
         let reports = self.collect(ReportQuery::all(guards.keys().cloned().collect())).await;
         Ok(counts::count(&reports, &self.targets(&reports).await?, guards, revision))
-    }
-
-    /// The [`NodeReports`] of this node, encoded for the node that collects them.
-    pub(crate) async fn encoded_reports(&self, query: ReportQuery) -> Bytes {
-        let rollouts = self.clone();
-        let now = self.host().clock.now();
-        let encode = move || {
-            let table = rollouts.table();
-            let uptime = now.since(rollouts.started);
-            let reports = NodeReports { uptime, reports: table.reports().select(&query, now) };
-            forward::encode(&ReportsWithCourses::from(reports))
-        };
-        self.host().offload(Work::Compute, encode).await
     }
 
     /// Asks all members for their reports.

@@ -35,13 +35,14 @@
 //!
 //! | file | content |
 //! |---|---|
+//! | `report_actor` | the Report actor, which owns the reports of this node |
 //! | `cluster` | requests to groups and to other nodes |
 //! | `requests`, `serve` | their types, and how a replica responds to them |
 //! | `poll` | the long poll of a process |
 //! | `waits`, `memo` | the waits and the work that many polls share |
 //! | `fleet` | collects reports, and reads what their instances should run |
 //! | `followers` | collects the selections and rights of the running processes |
-//! | `driver` | the task of a leader, which turns decisions into log entries |
+//! | `driver` | the Rollout actor of a leader, which turns decisions into log entries |
 //!
 //! Nothing here checks grants. Protocols call the `Reader`, which does.
 
@@ -67,6 +68,7 @@ mod pick;
 mod poll;
 mod refill;
 mod report;
+mod report_actor;
 pub(super) mod requests;
 mod restarts;
 mod serve;
@@ -88,10 +90,9 @@ mod witness;
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard};
 
 use confman_core::base::Monotonic;
-use confman_core::metrics;
+use confman_core::metrics::{self, Metrics};
 
 pub(crate) use self::cluster::Rollouts;
 #[cfg(test)]
@@ -115,16 +116,16 @@ pub(super) use self::poll::Recipient;
 pub use self::poll::{News, Poll, Polled};
 use self::report::FRESH_FOR;
 pub use self::report::{Details, End, InstanceKey, Rejected, Report, Running};
+pub use self::report_actor::ReportActor;
+pub(super) use self::report_actor::ReportHandle;
 pub(super) use self::restarts::Restarts;
 pub(super) use self::serve::affected_by;
-use self::store::ReportStore;
 pub(super) use self::symptom::Evidence;
 use self::waits::Waits;
 
-/// What a node keeps in memory about instances and rollouts.
+/// The waits and the cached results that the polls of a node share.
 #[derive(Default)]
 pub(super) struct RolloutTable {
-    reports: Mutex<ReportStore>,
     waits: Waits,
     offers: Memo<Offer>,
     /// Those of the offers with canaries. They must outlast the time between two polls.
@@ -138,13 +139,7 @@ pub(super) struct RolloutTable {
 }
 
 impl RolloutTable {
-    fn reports(&self) -> MutexGuard<'_, ReportStore> {
-        self.reports.lock().expect("no holder of this lock can panic")
-    }
-
-    /// Drops what is too old. The node calls this about every second.
-    pub fn expire(&self, now: Monotonic) {
-        self.reports().expire(now);
+    fn expire(&self, now: Monotonic) {
         self.offers.expire(now);
         self.bodies.expire(now);
         self.audiences.expire_unused(now, FRESH_FOR.get());
@@ -159,22 +154,37 @@ impl RolloutTable {
         self.waits.end();
     }
 
-    /// Writes the metrics of instances and rollouts.
-    pub fn report(&self, report: &mut metrics::Report<'_>, now: Monotonic) -> fmt::Result {
-        let counts = self.reports().counts(now);
-        report.gauges(
-            "confman_instance_processes",
-            "Processes that have reported to this node within 30 seconds.",
-            counts.by_status.into_iter().map(|(status, count)| ([("status", status.as_str())], count as f64)),
-        )?;
-        report.gauge(
-            "confman_instance_processes_failing_requests",
-            "Those of them whose latest requests have nearly all failed.",
-            counts.failing_requests as f64,
-        )?;
-        let dropped = counts.dropped as f64;
-        report.counter("confman_instance_reports_dropped", "Reports beyond the limits of this node.", dropped)?;
+    pub fn report_metrics(&self, report: &mut metrics::Report<'_>) -> fmt::Result {
         let aborted = self.aborted.load(Ordering::Relaxed) as f64;
         report.counter("confman_rollouts_aborted", "Rollouts that this node has aborted as a leader.", aborted)
+    }
+}
+
+impl Rollouts {
+    /// Drops the reports and the cached results that are too old.
+    pub(crate) async fn expire(&self, now: Monotonic) {
+        self.table().expire(now);
+        self.reports.expire(now).await;
+    }
+
+    /// The metrics of the processes that report to this node.
+    pub async fn instance_metrics(&self) -> Metrics {
+        let counts = self.read_reports(|reports, now| reports.counts(now)).await;
+        let metrics = Metrics::default();
+        metrics.register(move |report| {
+            report.gauges(
+                "confman_instance_processes",
+                "Processes that have reported to this node within 30 seconds.",
+                counts.by_status.iter().map(|(status, count)| ([("status", status.as_str())], *count as f64)),
+            )?;
+            report.gauge(
+                "confman_instance_processes_failing_requests",
+                "Those of them whose latest requests have nearly all failed.",
+                counts.failing_requests as f64,
+            )?;
+            let dropped = counts.dropped as f64;
+            report.counter("confman_instance_reports_dropped", "Reports beyond the limits of this node.", dropped)
+        });
+        metrics
     }
 }

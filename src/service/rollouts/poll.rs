@@ -14,6 +14,7 @@ use super::Rollouts;
 use super::delivery::{Body, Delivery, Digests, PollError, Unreadable};
 use super::offer::{Audience, Followed, Offer, Position};
 use super::report::{InstanceKey, ProcessKey, Report};
+use super::report_actor::Arrival;
 use super::succession::FIRST_POLL_MAX;
 use crate::replica::ReadError;
 use crate::routing::{Disclosure, Wanted};
@@ -62,21 +63,23 @@ impl Poll {
 
 impl Rollouts {
     /// Keeps the report of a poll. A node takes it in any state: the leader may still be able to ask for it.
-    pub(crate) fn keep_report(&self, poll: &Poll, mut report: Report, rights: &Arc<Grants>) -> Result<(), ReadError> {
+    pub(crate) async fn keep_report(
+        &self,
+        poll: &Poll,
+        mut report: Report,
+        rights: &Arc<Grants>,
+    ) -> Result<(), ReadError> {
         self.require_initialized()?;
         report.course.got_until = self.applied(&poll.followed.namespace);
-        let key = poll.key();
-        let now = self.host().clock.now();
-        let mut reports = self.table().reports();
-        reports.add(key.clone(), report, now);
-        reports.set_rights(&key, rights);
+        let at = self.host().clock.now();
+        self.reports.add(Arrival { key: poll.key(), report, rights: rights.clone(), at }).await;
         Ok(())
     }
 
     /// Drops the report of a process whose selection is too large. It goes on with lists, and would look outdated for ever.
-    pub(crate) fn forget_if_too_large(&self, poll: &Poll, polled: &Polled) {
+    pub(crate) async fn forget_if_too_large(&self, poll: &Poll, polled: &Polled) {
         if let Some(News { json: Err(Unreadable::TooLarge), .. }) = polled.news {
-            self.table().reports().remove(&poll.key());
+            self.reports.forget(poll.key()).await;
         }
     }
 
@@ -97,17 +100,16 @@ impl Rollouts {
         }
         let suffix = tag_suffix(recipient.rights());
         let tag_of = |stamp: &_, rollout| followed.version(stamp, rollout, self.cluster_key()) + &suffix;
-        let give = |rollout: Option<LogId>| {
-            rollout.filter(|rollout| !is_cut_off && self.table().reports().give(&poll.key(), *rollout))
-        };
+        let give = |rollout: Option<LogId>| self.give(poll, rollout.filter(|_| !is_cut_off));
         let now = self.host().clock.now();
         let mut awaits_place = poll.awaits_place && !is_cut_off;
         let deadline = if awaits_place { poll.deadline.min(now.after(FIRST_POLL_MAX.get())) } else { poll.deadline };
         loop {
             let audience = Box::pin(self.audience(followed, &mut position)).await?;
-            if Some(tag_of(&position.stamp, give(audience.rollout_for(&poll.id)))) != poll.seen {
+            let rollout = give(audience.rollout_for(&poll.id)).await;
+            if Some(tag_of(&position.stamp, rollout)) != poll.seen {
                 let offer = Box::pin(self.offer(followed, &mut position)).await?;
-                let rollout = give(offer.rollout_for(&poll.id));
+                let rollout = give(offer.rollout_for(&poll.id)).await;
                 let tag = tag_of(&position.stamp, rollout);
                 awaits_place &= rollout.is_none() && position.stamp.canaries.is_some();
                 if Some(&tag) != poll.seen.as_ref() && !awaits_place {
@@ -131,6 +133,12 @@ impl Rollouts {
                 None => return Ok(Polled { revision: position.revision, age, news: None }),
             }
         }
+    }
+
+    /// Records that a process gets the overlay of a rollout. Returns `None` if its instance has crashed on that.
+    async fn give(&self, poll: &Poll, rollout: Option<LogId>) -> Option<LogId> {
+        let rollout = rollout?;
+        self.reports.give(poll.key(), rollout).await.then_some(rollout)
     }
 
     /// The audience of [`Rollouts::offer`].

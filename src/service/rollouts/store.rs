@@ -8,6 +8,7 @@ use confman_core::base::limits::limits;
 use confman_core::base::{LogId, Monotonic};
 use confman_core::model::{Grants, InstanceId, Namespace};
 use confman_core::wire::InstanceStatus;
+use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::course::Course;
@@ -31,17 +32,19 @@ pub(crate) struct ReportQuery {
     pub limit: usize,
 }
 
-#[derive(Default)]
+/// A clone shares the memory of the original, and takes constant time.
+#[derive(Clone, Default)]
 pub(super) struct ReportStore {
-    reports: BTreeMap<ProcessKey, Stored>,
+    reports: OrdMap<ProcessKey, Stored>,
     /// The rollouts on whose overlay a process of `reports` has crashed.
-    crashes: BTreeMap<InstanceKey, LogId>,
+    crashes: OrdMap<InstanceKey, LogId>,
     bytes: usize,
-    bytes_by_principal: BTreeMap<String, usize>,
+    bytes_by_principal: OrdMap<String, usize>,
     dropped: u64,
     expired_at: Monotonic,
 }
 
+#[derive(Clone)]
 struct Stored {
     report: Report,
     arrived_at: Monotonic,
@@ -95,9 +98,9 @@ impl ReportStore {
     }
 
     /// Records the rights of a process, if its report is kept.
-    pub fn set_rights(&mut self, key: &ProcessKey, rights: &Arc<Grants>) {
+    pub fn set_rights(&mut self, key: &ProcessKey, rights: Arc<Grants>) {
         if let Some(stored) = self.reports.get_mut(key) {
-            stored.rights = Some(rights.clone());
+            stored.rights = Some(rights);
         }
     }
 
@@ -192,10 +195,10 @@ impl ReportStore {
     pub fn counts(&self, now: Monotonic) -> Counts {
         use InstanceStatus::{Current, Outdated, Rejected};
         let mut by_status = BTreeMap::from([(Current, 0), (Outdated, 0), (Rejected, 0)]);
-        let fresh = self.reports.values().filter(|stored| now.since(stored.arrived_at) <= FRESH_FOR.get());
+        let fresh = || self.reports.values().filter(|stored| now.since(stored.arrived_at) <= FRESH_FOR.get());
         let fails_requests = |report: &Report| report.end.is_none() && report.course.failing_requests().is_some();
-        let failing_requests = fresh.clone().filter(|stored| fails_requests(&stored.report)).count();
-        for status in fresh.filter_map(|stored| super::status::by_last_response(&stored.report)) {
+        let failing_requests = fresh().filter(|stored| fails_requests(&stored.report)).count();
+        for status in fresh().filter_map(|stored| super::status::by_last_response(&stored.report)) {
             *by_status.entry(status).or_default() += 1;
         }
         Counts { by_status, failing_requests, dropped: self.dropped }
@@ -234,7 +237,8 @@ impl ReportStore {
 fn estimate_bytes(key: &ProcessKey, report: &Report) -> usize {
     let names = [&key.instance.id.name, &key.instance.id.principal, &key.process, &report.followed.prefix];
     let labels = report.labels.iter().flat_map(|(name, value)| [name, value]);
-    let rejection = report.rejected.iter().flat_map(|it| [&it.tag, &it.error].into_iter().chain(&it.key));
+    let rejection =
+        report.rejected.iter().flat_map(|rejected| [&rejected.tag, &rejected.error].into_iter().chain(&rejected.key));
     let tags = report.seen.iter().chain(report.applied.iter().map(|applied| &applied.tag));
     let texts = names.into_iter().chain(labels).chain(rejection).chain(tags).chain(&report.restart_keys);
     let fixed = size_of::<(ProcessKey, Report)>() + key.instance.namespace.as_str().len();

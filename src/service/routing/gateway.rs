@@ -73,7 +73,7 @@ impl Gateway {
     }
 
     /// Like [`Gateway::ask`], for a response that is a file.
-    pub(super) async fn download(
+    pub(crate) async fn download(
         &self,
         group: GroupId,
         wanted: &Wanted,

@@ -16,7 +16,7 @@ use tokio::sync::Notify;
 use tokio::sync::futures::OwnedNotified;
 
 use super::Wanted;
-use crate::replica::{ApiHandle, Freshness, ReadError};
+use crate::replica::{ApiHandle, Freshness, GroupReport, ReadError};
 
 /// The groups of a cluster, as one node knows them.
 pub struct Locator {
@@ -133,6 +133,16 @@ impl Locator {
         self.rows().values().filter_map(|row| row.replica.clone()).collect()
     }
 
+    /// The replicas on this node. That of group 0 comes last.
+    pub(crate) fn all_replicas(&self) -> Vec<ApiHandle> {
+        self.replicas().into_iter().chain([self.main.clone()]).collect()
+    }
+
+    /// The states of the replicas on this node. That of group 0 comes first.
+    pub fn replica_reports(&self) -> Vec<GroupReport> {
+        [&self.main].into_iter().chain(&self.replicas()).map(ApiHandle::report).collect()
+    }
+
     /// The replica on this node, if it can answer.
     pub(super) fn readable(&self, group: GroupId) -> Option<ApiHandle> {
         let replica = self.replica(group)?;
@@ -177,7 +187,7 @@ impl Locator {
     }
 
     /// The latest log time that this node has heard of, in any group.
-    pub(super) fn heard(&self) -> &HeardTime {
+    pub(crate) fn heard(&self) -> &HeardTime {
         &self.signals.heard
     }
 
@@ -219,7 +229,8 @@ impl Locator {
             Scope::Entry(namespace, _) => vec![self.group_of(namespace)],
             Scope::Prefixes { namespaces, grants, keys } => {
                 let named = keys.iter().map(|(namespace, _)| self.group_of(namespace));
-                Vec::from_iter(named.chain(self.listed_groups(namespaces, grants)).collect::<BTreeSet<_>>())
+                let distinct: BTreeSet<_> = named.chain(self.listed_groups(namespaces, grants)).collect();
+                distinct.into_iter().collect()
             }
         }
     }

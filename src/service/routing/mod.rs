@@ -9,6 +9,7 @@
 //! | `wanted` | how new a read must be in each group |
 //! | `rpc` | the traits of typed requests |
 //! | `transport`, `streams` | send a request to a node, and receive a response that is longer than a frame |
+//! | `calls` | passes a request up to the layer that serves it |
 //! | `contacts` | which node to ask, and the age of what this node shows |
 //! | `gateway` | asks a replica, on whichever node |
 //!
@@ -17,8 +18,9 @@
 pub(crate) mod approvals;
 pub(crate) mod audit;
 pub(crate) mod audit_search;
-pub(crate) mod backup;
+pub(crate) mod calls;
 mod change_requests;
+pub(crate) mod change_sources;
 pub(crate) mod changes;
 pub(crate) mod codec;
 pub(crate) mod contacts;
@@ -47,12 +49,15 @@ pub(crate) mod watcher;
 pub(crate) mod write;
 
 pub use self::audit_search::EventFilter;
+pub use self::calls::CallReceiver;
 pub use self::disclosure::{Audience, Disclosure, Hidden};
 pub use self::locator::Locator;
 pub use self::read::{EntryPage, EntryQuery};
 pub use self::references::{BrokenReference, Resolved};
+pub use self::relay::RelayedReads;
 pub use self::resources::{Found, ResourcePage, ResourceQuery};
 pub use self::state::{OpenState, Readied, SentState};
+pub use self::transport::OwnRequests;
 pub use self::tree::Tree;
 pub use self::wanted::Wanted;
 pub use self::watcher::GroupWatcher;

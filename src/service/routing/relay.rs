@@ -1,35 +1,32 @@
 //! Has a replica on another node execute an HTTP request.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use confman_core::base::GroupId;
-use confman_core::host::BoxFuture;
 use serde::{Deserialize, Serialize};
 
+use super::calls::{self, CallReceiver, CallSender};
 use super::gateway::Gateway;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::replica::{ApiHandle, ReadError};
 use crate::routing::Wanted;
 
-/// Executes an HTTP request on a replica. Request and response are in the encoding of `http/request/relay.rs`.
-type RelayHandler = Box<dyn Fn(ApiHandle, Bytes) -> BoxFuture<'static, Result<Bytes, ReadError>> + Send + Sync>;
+/// The HTTP requests of gateways, each with the replica that executes it. Requests and responses are in the encoding of
+/// `http/request/relay.rs`.
+pub type RelayedReads = CallReceiver<(ApiHandle, Bytes), Result<Bytes, ReadError>>;
 
 /// Relays HTTP requests, and executes those of other nodes.
 pub struct Relays {
     gateway: Arc<Gateway>,
-    handler: OnceLock<RelayHandler>,
+    http: CallSender<(ApiHandle, Bytes), Result<Bytes, ReadError>>,
 }
 
 impl Relays {
-    pub(crate) fn new(gateway: &Arc<Gateway>) -> Arc<Relays> {
-        Arc::new(Relays { gateway: gateway.clone(), handler: OnceLock::default() })
-    }
-
-    /// Sets the function that executes the HTTP requests of gateways.
-    pub fn set_relay(&self, handler: RelayHandler) {
-        self.handler.get_or_init(|| handler);
+    pub(crate) fn new(gateway: &Arc<Gateway>) -> (Arc<Relays>, RelayedReads) {
+        let (http, reads) = calls::channel();
+        (Arc::new(Relays { gateway: gateway.clone(), http }), reads)
     }
 
     /// Has a replica execute an HTTP request that reads.
@@ -49,7 +46,7 @@ impl Rpc<Relays> for Relay {
     type Response = Bytes;
 
     async fn serve(self, on: Serving<'_, Relays>) -> Served<Self::Response> {
-        let handler = on.state.handler.get().ok_or(ReadError::NotCaughtUp { leader_known: true })?;
-        Ok(Encoded::new(&handler(on.replica.clone(), self.request).await?))
+        let response = on.state.http.call((on.replica.clone(), self.request)).await;
+        Ok(Encoded::new(&response.ok_or(ReadError::Stopping)??))
     }
 }

@@ -1,17 +1,17 @@
 //! Sends a request to one node, and receives its response.
 
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use confman_consensus::peer::{FrameKind, PeerError, PeerTarget};
 use confman_core::base::limits::limits;
 use confman_core::base::{GroupId, NodeId};
-use confman_core::host::BoxFuture;
 use futures_util::TryStreamExt;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::calls::{self, CallReceiver, CallSender};
 use super::locator::Locator;
 use super::rpc::{Frame, NodeRpc, NodeRpcKind};
 use super::streams::{ByteStream, OpenStreams};
@@ -23,21 +23,20 @@ limits! {
     pub(super) PING_INTERVAL: Duration = Duration::from_secs(1);
 }
 
-/// Serves the requests that a node sends to itself.
-pub(crate) trait Loopback: Send + Sync {
-    fn serve(self: Arc<Self>, group: GroupId, body: Bytes) -> BoxFuture<'static, Result<Bytes, String>>;
-}
+/// The requests that a node sends to itself, each with its group.
+pub type OwnRequests = CallReceiver<(GroupId, Bytes), Result<Bytes, String>>;
 
 /// Carries requests and responses between nodes.
 pub struct Transport {
     pub(super) groups: Arc<Locator>,
-    loopback: Weak<dyn Loopback>,
+    own_node: CallSender<(GroupId, Bytes), Result<Bytes, String>>,
     pub(crate) streams: OpenStreams,
 }
 
 impl Transport {
-    pub(crate) fn new(groups: &Arc<Locator>, loopback: Weak<dyn Loopback>) -> Arc<Transport> {
-        Arc::new(Transport { groups: groups.clone(), loopback, streams: OpenStreams::default() })
+    pub(crate) fn new(groups: &Arc<Locator>) -> (Arc<Transport>, OwnRequests) {
+        let (own_node, requests) = calls::channel();
+        (Arc::new(Transport { groups: groups.clone(), own_node, streams: OpenStreams::default() }), requests)
     }
 
     /// Sends a request to a node, which may be this one.
@@ -64,9 +63,8 @@ impl Transport {
 
     async fn exchange(&self, node: NodeId, group: GroupId, body: Bytes, timeout: Duration) -> Result<Bytes, PeerError> {
         if node == self.groups.main().identity().node {
-            let own =
-                self.loopback.upgrade().ok_or_else(|| PeerError::Unreachable("this node has stopped".to_owned()))?;
-            return own.serve(group, body).await.map_err(PeerError::Remote);
+            let stopped = || PeerError::Unreachable("this node has stopped".to_owned());
+            return self.own_node.call((group, body)).await.ok_or_else(stopped)?.map_err(PeerError::Remote);
         }
         let backend = &self.groups.main().shared.backend;
         let address = backend.status.borrow().members.get(&node).map(|member| member.peer.clone());

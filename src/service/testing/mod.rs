@@ -14,8 +14,8 @@ use confman_consensus::peer::{FrameKind, PeerError, PeerTarget};
 use confman_consensus::raft::{
     Age, ChangeError, Changed, Member, MembershipRequest, ProposeError, RaftRole, RaftStatus, ReadIndexError,
 };
-use confman_core::base::{GroupId, LogId, Monotonic, NodeId, StorageId, Term, WallTime};
-use confman_core::config::{FollowerWrites, RequestConfig, RolloutWaits};
+use confman_core::base::{GroupId, Level, LogId, Monotonic, NodeId, StorageId, Term, WallTime};
+use confman_core::config::{FollowerWrites, RequestConfig};
 use confman_core::host::{BoxFuture, Clock, Entropy, Host, Lifeline, Rng, Spawn, TaskHandle, fake};
 use confman_core::model::{Applied, Command, Requester};
 use confman_storage::audit::AuditHandle;
@@ -24,11 +24,10 @@ use rand::SeedableRng;
 use tokio::sync::watch;
 
 pub use self::state::FakeState;
-use crate::features::Services;
-use crate::features::hooks::HookOptions;
+use crate::features::{ServiceOptions, ServiceParts, Services};
 use crate::replica::actor::{ApiHandle, Identity};
 use crate::replica::backend::{Backend, Consensus, OpenBackup, Peers, State};
-use crate::replica::{ReadError, ReplicaOptions, Vault};
+use crate::replica::{ReadError, Vault};
 use crate::secrets::MasterKeys;
 
 /// Longer than any test. Some tasks of a node set timers forever, so time advances even in a deadlock.
@@ -153,10 +152,15 @@ impl World {
             node: NodeId(id),
             group,
             version: "0.1.0".to_owned(),
+            newest_level: Level::NEWEST,
             unencrypted: Default::default(),
         };
-        let api = ApiHandle::start(&host, &config, identity, backend, ReplicaOptions::default());
-        let services = Services::new(api.clone(), RolloutWaits::default(), HookOptions::default());
+        let api = ApiHandle::start(&host, &config, identity, backend, None);
+        let ServiceParts { services, health, reports, own_requests, .. } =
+            Services::build(api.clone(), ServiceOptions::default());
+        host.spawn("health", health.run());
+        host.spawn("reports", reports.run());
+        host.spawn("own-requests", services.clone().serve_own(own_requests));
         FakeNode { services, api, host, consensus, state, peers }
     }
 }
@@ -330,17 +334,17 @@ impl Consensus for FakeConsensus {
     }
 }
 
-/// Returns the scripted reply. Without one, calls the connected API actor, or fails as unreachable.
+/// Returns the scripted reply. Without one, calls the connected node, or fails as unreachable.
 #[derive(Default)]
 pub struct FakePeers {
-    connected: Mutex<BTreeMap<NodeId, ApiHandle>>,
+    connected: Mutex<BTreeMap<NodeId, Arc<Services>>>,
     answers: Mutex<BTreeMap<NodeId, Option<Result<Bytes, PeerError>>>>,
 }
 
 impl FakePeers {
-    /// Sends all calls to `node` to `api`.
-    pub fn connect(&self, node: u64, api: &ApiHandle) {
-        self.connected.lock().unwrap().insert(NodeId(node), api.clone());
+    /// Sends all calls to `node` to `other`.
+    pub fn connect(&self, node: u64, other: &FakeNode) {
+        self.connected.lock().unwrap().insert(NodeId(node), other.services.clone());
     }
 
     /// Makes all calls to `node` return `answer`.
@@ -374,16 +378,9 @@ impl Peers for FakePeers {
             Some(None) => return Box::pin(pending()),
             None => {}
         }
-        let Some(api) = self.connected.lock().unwrap().get(&to.node).cloned() else {
+        let Some(services) = self.connected.lock().unwrap().get(&to.node).cloned() else {
             return Box::pin(ready(Err(PeerError::Unreachable("connection refused".to_owned()))));
         };
-        Box::pin(async move {
-            Ok(match kind {
-                FrameKind::Forward => api.handle_forward(body).await,
-                FrameKind::Status => api.handle_status(),
-                FrameKind::Ticket => api.handle_ticket(&body),
-                _ => panic!("not a call of the API actor: {kind:?}"),
-            })
-        })
+        Box::pin(async move { services.handle_at(services.main(), kind, body).await.map_err(PeerError::Remote) })
     }
 }

@@ -7,7 +7,8 @@ use confman_core::config::Unencrypted;
 use confman_core::model::Role;
 use confman_core::wire::diagnosis::diagnose;
 use confman_core::wire::{self, Slug};
-use confman_service::replica::{Alarm, ClusterView, GroupReport, MemberView, RaftRole, Waits, raise_level};
+use confman_service::health::{Alarm, ClusterView, MemberView, Waits, raise_level};
+use confman_service::replica::{GroupReport, RaftRole};
 
 use super::groups;
 use crate::http::HttpState;
@@ -41,7 +42,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
 ];
 
 pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
-    let (view, health) = state.api().cluster_and_health().await;
+    let view = state.services().health.cluster().await;
     let identity = state.api().identity();
     let mut body = wire::Cluster {
         cluster: identity.cluster.clone(),
@@ -52,7 +53,7 @@ pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
             .filter(|groups| groups.len() > 1)
             .unwrap_or_default(),
         alarms: view.alarms.iter().map(alarm).collect(),
-        warnings: state.api().warnings(&view.members, &state.services().status.describe(&view.members), &health),
+        warnings: state.services().health.warnings(&view),
     };
     if !call.reader(&state).recipient().may_see_hashes() {
         body.nodes.iter_mut().flat_map(|node| &mut node.groups).for_each(|group| group.state_hash.clear());
@@ -64,7 +65,7 @@ pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
 
 pub(super) async fn finish_upgrade(state: HttpState, call: Call) -> Result<Response, Problem> {
     let hop = call.query.hop()?;
-    let upgrade = state.api().upgrade().await;
+    let upgrade = state.services().health.upgrade().await;
     match &upgrade.waits {
         Some(Waits::For(members)) => {
             let members = members.iter().map(waits_for).collect::<Vec<_>>().join("; ");

@@ -20,6 +20,6 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
 }];
 
 async fn get(state: HttpState) -> Result<Response, Problem> {
-    let report = state.journal().debug_report(state.main()).await;
+    let report = state.journal().debug_report(state.groups()).await;
     Ok(shape::json(StatusCode::OK, None, &report))
 }

@@ -10,7 +10,7 @@ use confman_core::base::{GroupId, LogId, NodeId};
 use confman_core::model::{Applied, Grants, GroupOp, Namespace, Outcome, Phase, Role, Slots, Take};
 use confman_core::wire;
 use confman_core::wire::Slug;
-use confman_service::replica::{GroupView, MemberView};
+use confman_service::health::{GroupView, MemberView};
 
 use super::members::known_members;
 use crate::http::HttpState;
@@ -103,7 +103,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
 
 async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
     known_members(&state)?;
-    let items = describe(&state, &call.caller().grants, &state.api().cluster().await.members);
+    let items = describe(&state, &call.caller().grants, &state.services().health.cluster().await.members);
     Ok(shape::json(StatusCode::OK, None, &wire::GroupList { items }))
 }
 
@@ -213,7 +213,7 @@ async fn find(state: &HttpState, grants: &Grants, group: GroupId) -> Result<wire
         // The split may have begun a moment ago. Without a quorum, this node shows what it knows.
         state.main().catch_up().await.ok();
     }
-    let all = describe(state, grants, &state.api().cluster().await.members);
+    let all = describe(state, grants, &state.services().health.cluster().await.members);
     all.into_iter().find(|found| found.group == group.0).ok_or_else(|| absent(group))
 }
 
@@ -254,5 +254,5 @@ pub(crate) fn describe(state: &HttpState, grants: &Grants, members: &[MemberView
         applied: view.applied.map(|applied| applied.to_string()),
         down: numbers(&view.down),
     };
-    state.services().status.describe(members).into_iter().map(of_wire).collect()
+    state.services().health.describe(members).into_iter().map(of_wire).collect()
 }

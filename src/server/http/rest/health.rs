@@ -4,7 +4,8 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use confman_core::base::GroupId;
 use confman_core::wire::{Health, Ready, Slug};
-use confman_service::replica::{ReadError, Readiness, outdated_advice};
+use confman_service::health::outdated_advice;
+use confman_service::replica::{ReadError, Readiness};
 
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, answer, json, local};

@@ -91,7 +91,7 @@ async fn poll(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let sent = Box::pin(body::json(state.host(), &call.headers, body, example)).await?;
     let ((poll, report), reader) = (parse(&state, &call, sent)?, call.reader(&state));
     let (has_ended, began) = (report.end.is_some(), state.host().clock.now());
-    reader.report(&poll, report)?;
+    Box::pin(reader.report(&poll, report)).await?;
     if has_ended {
         // The first 204 lets the process exit, before other nodes may have its last report.
         let is_heard = reader.passes_reports_on(&poll.followed.namespace);

@@ -9,7 +9,7 @@ use axum::body::Body;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
 use confman_core::host::Work;
-use confman_core::metrics::{CONTENT_TYPE, Durations, Report};
+use confman_core::metrics::{CONTENT_TYPE, Durations, Metrics, Report};
 use confman_core::wire::Slug;
 
 use crate::http::HttpState;
@@ -31,10 +31,12 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
 }];
 
 pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
-    state.api().measure_quotas().await;
+    state.services().health.measure_quotas().await;
     let reader = call.caller.is_some().then(|| call.reader(&state));
-    let (metrics, hooks) = (state.metrics().clone(), state.services().hooks.hook_metrics(reader.as_ref()).await);
-    Ok(respond(state.host().offload(Work::Compute, move || metrics.text() + &hooks.text()).await))
+    let instances = state.services().rollouts.instance_metrics().await;
+    let hooks = state.services().hooks.hook_metrics(reader.as_ref()).await;
+    let all = [state.metrics().clone(), instances, hooks];
+    Ok(respond(state.host().offload(Work::Compute, move || all.iter().map(Metrics::text).collect()).await))
 }
 
 pub(crate) fn respond(text: String) -> Response {

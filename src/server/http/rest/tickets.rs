@@ -32,7 +32,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
 
 pub(crate) async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     body::none(std::mem::take(&mut call.body), "what a ticket may do is what its key may").await?;
-    let ticket = state.api().give_ticket(holder(call.caller())).ok_or_else(|| {
+    let ticket = state.services().tickets.give_ticket(holder(call.caller())).ok_or_else(|| {
         let detail = "this node has issued too many tickets within 30 seconds: try again, or use another node";
         Problem::new(Slug::Overloaded, detail).retry_later()
     })?;
@@ -69,7 +69,7 @@ fn decode_session(bytes: &[u8]) -> Option<Session> {
 
 /// Redeems a ticket, and returns whom it stands for.
 pub(crate) async fn take(state: &HttpState, ticket: &str) -> Result<Arc<Caller>, Problem> {
-    let holder = state.api().take_ticket(ticket).await.unwrap_or_default();
+    let holder = state.services().tickets.take_ticket(ticket).await.unwrap_or_default();
     let key = match holder.split_first_chunk::<32>() {
         Some((sha256, [])) => state.find_cluster_key(sha256).await?,
         Some((sha256, until)) if *sha256 != [0; 32] => {

@@ -489,7 +489,7 @@ fn a_write_with_a_key_that_the_leader_knows_to_be_revoked_has_no_effect() {
     let world = World::new();
     let at = |id| Rest::of(world.node(id), world.clone(), FollowerWrites::Auto);
     let (one, two) = (at(1), at(2));
-    two.node.peers.connect(1, &one.node.api);
+    two.node.peers.connect(1, &one.node);
     let header = key(&two, "asks", "writer:a").replace("X-API-Key: ", "Authorization: Bearer ");
     expect![
         "401 unauthorized: this request had no effect: its API key was revoked, or has expired, before it was applied"

@@ -227,7 +227,7 @@ fn writes_of_namespaces_go_where_other_writes_go() {
     let world = World::new();
     let leader = world.node(1);
     let rest = Rest::of(world.node(2), world, FollowerWrites::Forward);
-    rest.node.peers.connect(1, &leader.api);
+    rest.node.peers.connect(1, &leader);
     // This node receives the namespace by replication.
     let (namespace, owner) = (Namespace::parse("a").expect("a namespace"), "pay@example.org".to_owned());
     let op = Op::SetNamespace { namespace, description: "money".to_owned(), owner };

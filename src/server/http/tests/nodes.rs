@@ -100,10 +100,10 @@ fn the_cluster_is_shown_with_what_is_wrong() {
     let world = World::new();
     let (first, third) = (world.node(1), world.node(3));
     let rest = Rest::of(world.node(2), world, FollowerWrites::Auto);
-    rest.node.peers.connect(1, &first.api);
-    rest.node.peers.connect(3, &third.api);
+    rest.node.peers.connect(1, &first);
+    rest.node.peers.connect(3, &third);
     first.state.set_hash(1);
-    third.api.publish_key_set(7);
+    third.services.health.publish_key_set(7);
     rest.node.peers.answer(3, Err(PeerError::Unreachable("connection refused".to_owned())));
     expect![[r#"
         200 OK

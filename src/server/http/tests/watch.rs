@@ -322,7 +322,7 @@ fn a_ticket_stands_for_a_key_once() {
 #[test]
 fn a_ticket_is_good_at_every_node_and_once_in_all() {
     let (one, two) = (Rest::node(1), Rest::node(2));
-    two.node.peers.connect(1, &one.node.api);
+    two.node.peers.connect(1, &one.node);
     let ticket = |rest: &Rest| {
         let seen = rest.send("POST /api/v1/watch/ticket", &[READER], "");
         seen.json()["ticket"].as_str().expect("a ticket").to_owned()

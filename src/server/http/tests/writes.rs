@@ -56,7 +56,7 @@ fn followed(follower_writes: FollowerWrites, headers: &[&str]) -> u16 {
     let world = World::new();
     let leader = world.node(1);
     let rest = Rest::of(world.node(2), world, follower_writes);
-    rest.node.peers.connect(1, &leader.api);
+    rest.node.peers.connect(1, &leader);
     // This node receives the entry by replication.
     rest.node.state.apply(
         Op::Set {

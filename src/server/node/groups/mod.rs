@@ -60,7 +60,8 @@ pub(super) struct Context {
     pub reclaiming: super::reclaimer::Turns,
 }
 
-/// The running replicas of a node. Cheap to clone.
+/// The running replicas of the other groups. Cheap to clone. Each frame needs a look-up, which a lock makes cheaper than a
+/// message would.
 #[derive(Clone, Default)]
 pub(super) struct Replicas(Arc<Mutex<BTreeMap<GroupId, Arc<Replica>>>>);
 

@@ -20,8 +20,8 @@ use tokio::sync::Mutex;
 
 use super::fetch::{NoOffer, Offer, Sources};
 use super::{Context, Replica, ReplicaRecord, Scope, fetch, placement, record};
-use crate::node::replica::{Joining, Place, Surroundings};
-use crate::node::{StartError, storage};
+use crate::node::replica::{Joining, ReplicaOptions};
+use crate::node::{StartError, duties, storage};
 
 limits! {
     /// The pause after a copy has failed, while the disk is full, and between requests for the state.
@@ -329,7 +329,6 @@ impl Keeper {
             pause.await;
         };
         services.remove_replica(group);
-        replica.api.end_watches();
         scope.mute();
         replica.raft.stop().await;
         apply.stop().await;
@@ -358,10 +357,17 @@ impl Keeper {
     }
 
     async fn start<R: AsyncRuntime>(&self, opened: &Opened) -> Result<Replica, StartError> {
-        let (context @ Context { config, peers, traces, .. }, host) = (&*self.context, &opened.scope.host);
-        let place = Place::Further(Joining { context, votes_from: opened.votes_from, is_newborn: opened.is_newborn });
-        let surroundings = Surroundings { config, peers, journal: &context.journal, traces: traces.clone(), place };
-        let replica = Replica::start::<R>(host, opened.storage.clone(), surroundings).await?;
+        let Context { config, peers, services, main, traces, .. } = &*self.context;
+        let host = &opened.scope.host;
+        let options = ReplicaOptions {
+            config,
+            peers,
+            vault: services.main().vault().clone(),
+            traces: traces.clone(),
+            joining: Some(Joining { main, votes_from: opened.votes_from, is_newborn: opened.is_newborn }),
+        };
+        let replica = Replica::start::<R>(host, opened.storage.clone(), options).await?;
+        duties::start(host, &replica, &self.context);
         replica.raft.share_heartbeats().await;
         host.spawn("placement", placement::run(self.context.clone(), self.group, replica.raft.clone()));
         Ok(replica)

@@ -14,9 +14,9 @@ impl Reader<'_> {
     }
 
     /// Keeps the report of a poll.
-    pub fn report(&self, poll: &Poll, report: Report) -> Result<(), Refusal> {
+    pub async fn report(&self, poll: &Poll, report: Report) -> Result<(), Refusal> {
         self.require(&poll.followed.namespace)?;
-        Ok(self.rollouts().keep_report(poll, report, self.rights())?)
+        Ok(self.rollouts().keep_report(poll, report, self.rights()).await?)
     }
 
     /// Whether the leader of a namespace can be expected to get the reports that this node keeps.
@@ -35,7 +35,7 @@ impl Reader<'_> {
         let polled = rollouts.poll(poll, group, self).await;
         self.may_go_on()?;
         let polled = polled?;
-        rollouts.forget_if_too_large(poll, &polled);
+        rollouts.forget_if_too_large(poll, &polled).await;
         Ok(polled)
     }
 

@@ -1,6 +1,8 @@
 //! The reads of a request that was brought to a replica of its namespace: see [`Reader::routed_to`]. Each passes what
 //! it has read to a function, which runs on another thread if the read does.
 
+use std::sync::Arc;
+
 use confman_core::base::LogId;
 use confman_core::model::{Entry, Key, Namespace, NamespaceState, QuotaState};
 use confman_storage::keys::Selection;
@@ -11,10 +13,13 @@ use crate::replica::{
     UnreadEntries,
 };
 use crate::routing::references::resolve_at;
-use crate::routing::{BrokenReference, Resolved};
+use crate::routing::{BrokenReference, Locator, Resolved};
 
 /// Reads the rest of a list or a file. All parts are of the revision for which the reader has confirmed the credential.
-pub struct Parts(ApiHandle);
+pub struct Parts {
+    replica: ApiHandle,
+    groups: Arc<Locator>,
+}
 
 impl Parts {
     /// See [`ApiHandle::next_part`].
@@ -23,7 +28,7 @@ impl Parts {
         unread: UnreadEntries,
         shape: impl Fn(ListAnswer) -> T + Send + 'static,
     ) -> Result<T, ReadError> {
-        self.0.next_part(unread, shape).await
+        self.replica.next_part(unread, |group| self.groups.local(group), shape).await
     }
 }
 
@@ -86,7 +91,7 @@ impl Reader<'_> {
     }
 
     pub fn parts(&self) -> Parts {
-        Parts(self.replica().clone())
+        Parts { replica: self.replica().clone(), groups: self.services.groups.clone() }
     }
 
     /// See [`ApiHandle::history`].

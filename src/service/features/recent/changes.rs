@@ -14,7 +14,7 @@ use confman_storage::keys::StateView;
 use serde::{Deserialize, Serialize};
 
 use super::scope::Scope;
-use crate::replica::OVERDUE_AFTER;
+use crate::health::OVERDUE_AFTER;
 
 /// It is sent between nodes.
 #[derive(Serialize, Deserialize)]

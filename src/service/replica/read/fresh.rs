@@ -164,7 +164,7 @@ impl ApiHandle {
             let has_started = self.shared.backend.status.borrow().caught_up && self.is_initialized();
             let level = self.level();
             // The request may have been admitted before the node had a state, and could see that its level is outdated.
-            if (has_started && level >= Level::OLDEST_SERVED) || level >= self.formats().newest {
+            if (has_started && level >= Level::OLDEST_SERVED) || level >= self.identity().newest_level {
                 return Ok(level);
             }
             if host.clock.now() >= deadline {

@@ -2,7 +2,7 @@
 //! slow client needs memory for one part, and keeps no view of the store open.
 
 use confman_core::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX, RESPONSE_PART_BYTES};
-use confman_core::base::{LogId, Monotonic};
+use confman_core::base::{GroupId, LogId, Monotonic};
 use confman_core::model::{ContentFilter, Entry, Key, Namespace};
 use confman_storage::keys::{Selection, StateView};
 
@@ -153,18 +153,19 @@ impl ApiHandle {
         Ok(ReadAnswer { applied: view.applied(), value })
     }
 
-    /// The next part, converted by `shape`. Fails if history no longer has the revision of the first part.
+    /// The next part, converted by `shape`. Fails if history no longer has the revision of the first part. `replica_of`
+    /// finds the replica of another group on this node.
     pub async fn next_part<T: Send + 'static>(
         &self,
         unread: UnreadEntries,
+        replica_of: impl FnOnce(GroupId) -> Option<ApiHandle>,
         shape: impl Fn(ListAnswer) -> T + Send + 'static,
     ) -> Result<T, ReadError> {
         let mut view = self.view()?;
         let group = view.registry().routes.group_of(&unread.namespace);
         // The rows may be gone from group 0 by now. The new group has the same history.
         if group != view.group() && view.registry().is_born(group) {
-            let replica = self.siblings().and_then(|siblings| siblings.local(group));
-            view = replica.ok_or(ReadError::GroupUnavailable(group))?.view()?;
+            view = replica_of(group).ok_or(ReadError::GroupUnavailable(group))?.view()?;
         }
         let (view, _) = kept(view, unread.at.expect("a part with entries has a revision"))?;
         self.look(&view, move |view| unread.read_part(view).map(&shape)).await

@@ -11,7 +11,7 @@ use confman_core::model::Op;
 use rand::RngExt;
 use tokio::sync::watch;
 
-use super::{LeaderRequest, OnFollower, Operation, Routing};
+use super::{LeaderRequest, OnFollower, Operation, WritePath};
 
 limits! {
     /// The minimum time between two ticks, however many reads wait.
@@ -37,10 +37,10 @@ pub(crate) struct Waiter {
 }
 
 impl LogTime {
-    pub fn start(routing: Arc<Routing>) -> LogTime {
+    pub fn start(write_path: Arc<WritePath>) -> LogTime {
         let waiting = Arc::new(watch::Sender::new(Waiting::new()));
-        let host = routing.host().clone();
-        host.spawn("log-time", run(routing, waiting.subscribe()));
+        let host = write_path.host().clone();
+        host.spawn("log-time", run(write_path, waiting.subscribe()));
         LogTime { waiting }
     }
 
@@ -63,8 +63,8 @@ impl Drop for Waiter {
     }
 }
 
-async fn run(routing: Arc<Routing>, mut waiting: watch::Receiver<Waiting>) {
-    let mut rng = routing.host().entropy.fork("log-time");
+async fn run(write_path: Arc<WritePath>, mut waiting: watch::Receiver<Waiting>) {
+    let mut rng = write_path.host().entropy.fork("log-time");
     while waiting.wait_for(|waiting| !waiting.is_empty()).await.is_ok() {
         let request = LeaderRequest {
             operation: Operation::Write(Arc::new(Op::Tick.into())),
@@ -73,17 +73,17 @@ async fn run(routing: Arc<Routing>, mut waiting: watch::Receiver<Waiting>) {
             on_follower: OnFollower::Forward,
             trace: None,
         };
-        let deadline = routing.host().clock.now().after(TICK_DEADLINE.get());
-        if let Err(error) = routing.send(&request, deadline).await {
+        let deadline = write_path.host().clock.now().after(TICK_DEADLINE.get());
+        if let Err(error) = write_path.send(&request, deadline).await {
             tracing::debug!(%error, "log time does not pass");
         }
-        routing.host().sleep(TICK_EVERY.get()).await;
+        write_path.host().sleep(TICK_EVERY.get()).await;
         // A read at a future time needs no tick before that time. A new read ends the pause.
-        let now = routing.backend.state.status().log_time;
+        let now = write_path.backend.state.status().log_time;
         let earliest = waiting.borrow_and_update().first_key_value().map(|(time, _)| *time);
         if let Some(ahead) = earliest.and_then(|earliest| earliest.0.checked_sub(now.0)) {
-            let look_again = routing.host().clock.now().after(LOOK_AGAIN.get().min(Duration::from_millis(ahead)));
-            routing.host().until(look_again, waiting.changed()).await;
+            let look_again = write_path.host().clock.now().after(LOOK_AGAIN.get().min(Duration::from_millis(ahead)));
+            write_path.host().until(look_again, waiting.changed()).await;
         }
     }
 }

@@ -30,7 +30,6 @@ use super::prepare::quotas::{Erasures, count_ahead};
 use super::prepare::schemas::{SchemaChecks, read_for};
 use super::prepare::sealing::Unsealed;
 use super::prepare::typing::keep_types;
-use crate::replica::cluster::upgrade::is_allowed_at_any_level;
 
 limits! {
     /// How long a request waits for a leader. An election takes less than this.
@@ -165,7 +164,7 @@ pub(crate) enum Attempt {
 }
 
 /// Finds the leader for a request, and waits until this node has applied its result.
-pub(crate) struct Routing {
+pub(crate) struct WritePath {
     host: Host,
     identity: Identity,
     pub backend: Backend,
@@ -179,9 +178,9 @@ pub(crate) struct Routing {
     erasures: Erasures,
 }
 
-impl Routing {
-    pub fn new(host: Host, identity: Identity, backend: Backend, tracer: Arc<Tracer>) -> Routing {
-        Routing {
+impl WritePath {
+    pub fn new(host: Host, identity: Identity, backend: Backend, tracer: Arc<Tracer>) -> WritePath {
+        WritePath {
             host,
             identity,
             backend,
@@ -283,7 +282,7 @@ impl Routing {
         if write.is_dry_run() && self.backend.consensus.read_index(deadline).await.is_err() {
             return Attempt::TryAgain;
         }
-        let Routing { host, backend, .. } = self;
+        let WritePath { host, backend, .. } = self;
         let mut is_asked = false;
         let vault = &backend.vault;
         // A large write waits for the others once, and keeps its place if it must be prepared again. A repeat and a
@@ -561,6 +560,12 @@ fn settle(result: Result<Done, WriteError>) -> Result<Done, WriteError> {
 /// has the membership with the leader's address.
 fn names_another_leader(status: &RaftStatus, ruled_out: Option<(Term, NodeId)>) -> bool {
     status.leader_member().is_some_and(|(leader, _)| ruled_out != Some((status.term, leader)))
+}
+
+/// Whether a leader takes an operation below [`Level::OLDEST_SERVED`]. A split or a move must be able to end, because
+/// the level cannot be raised while it copies, or while a lost member remains.
+fn is_allowed_at_any_level(op: &Op) -> bool {
+    matches!(op, Op::RaiseLevel { .. } | Op::Group(_) | Op::Tick)
 }
 
 #[cfg(test)]

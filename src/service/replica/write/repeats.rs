@@ -9,12 +9,12 @@ use confman_core::model::{self, Applied, Command, Denial, Fingerprint, Op, Outco
 use confman_storage::apply::model_view;
 use confman_storage::keys::StateView;
 
-use super::{Attempt, Done, LeaderRequest, Operation, Routing, WriteError};
+use super::{Attempt, Done, LeaderRequest, Operation, WriteError, WritePath};
 use crate::replica::prepare::sealing::Unsealed;
 use crate::replica::vault::{Keys, Vault};
 
-impl Routing {
-    /// The first result of a write, from its [receipt](Routing::receipt). `None` if that is of another request.
+impl WritePath {
+    /// The first result of a write, from its [receipt](WritePath::receipt). `None` if that is of another request.
     pub(super) async fn repeat(
         &self,
         request: &LeaderRequest<Operation>,

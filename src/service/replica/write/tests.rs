@@ -87,7 +87,7 @@ fn a_leader_below_the_oldest_served_level_only_raises_it() {
     let node = world.node(1);
     node.state.set_level(Level::EVIDENCE);
     assert_eq!(write(&world, &node, set()).0, Err(WriteError::NoLeader));
-    let raise = set().map(|_| Write::from(crate::replica::raise_level(Level::OLDEST_SERVED)));
+    let raise = set().map(|_| Write::from(crate::health::raise_level(Level::OLDEST_SERVED)));
     assert_eq!(write(&world, &node, raise).0, Ok(LogId::new(5, 1)));
     assert_eq!(write(&world, &node, set()).0, Ok(LogId::new(5, 2)));
 }
@@ -123,7 +123,7 @@ fn a_follower_redirects_or_forwards_and_answers_after_its_own_apply() {
     let world = World::new();
     let leader = world.node(1);
     let follower = world.node(2);
-    follower.peers.connect(1, &leader.api);
+    follower.peers.connect(1, &leader);
     let redirect = LeaderRequest { on_follower: OnFollower::Redirect, ..set() };
     let not_leader = WriteError::NotLeader { leader_url: "http://n1:7400".to_owned() };
     assert_eq!(write(&world, &follower, redirect), (Err(not_leader), 0));
@@ -148,7 +148,7 @@ fn a_forward_that_may_have_arrived_is_unknown_and_one_that_did_not_is_tried_agai
     let world = World::new();
     let leader = world.node(1);
     let follower = world.node(2);
-    follower.peers.connect(1, &leader.api);
+    follower.peers.connect(1, &leader);
     follower.peers.answer(1, Err(PeerError::Broken("broken".to_owned())));
     assert_eq!(write(&world, &follower, set()), (Err(WriteError::OutcomeUnknown), 0));
     follower.peers.answer(1, Ok(bytes::Bytes::from_static(b"\x63garbage")));
@@ -175,7 +175,7 @@ fn the_leaders_errors_come_back_through_a_forward() {
     let world = World::new();
     let leader = world.node(1);
     let follower = world.node(2);
-    follower.peers.connect(1, &leader.api);
+    follower.peers.connect(1, &leader);
     for (from, to) in [
         (ProposeError::Overloaded, WriteError::Overloaded),
         (ProposeError::StorageFull { free_bytes: 1 }, WriteError::StorageFull { free_bytes: 1 }),
@@ -196,8 +196,8 @@ fn a_forwarded_write_goes_no_further() {
     let third = world.node(3);
     // Each of them believes that another node leads.
     second.consensus.change(|status| status.leader = Some(NodeId(3)));
-    second.peers.connect(3, &third.api);
-    third.peers.connect(1, &second.api);
+    second.peers.connect(3, &third);
+    third.peers.connect(1, &second);
     assert_eq!(write(&world, &second, set()), (Err(WriteError::NoLeader), 1500));
     let refused = world.run(async move { second.api.handle_forward(bytes::Bytes::from_static(b"\x02x")).await });
     assert!(matches!(forward::decode(&refused), Ok(ForwardReply::Refused(_))));
@@ -260,7 +260,7 @@ fn a_change_of_members_goes_where_writes_go() {
     let world = World::new();
     let leader = world.node(1);
     let follower = world.node(2);
-    follower.peers.connect(1, &leader.api);
+    follower.peers.connect(1, &leader);
     let at = leader.state.applied();
     assert_eq!(change(&world, &follower, remove(3)), (Ok(Changed { at, pending: false }), 0));
     assert_eq!(leader.consensus.changes.lock().unwrap()[0], remove(3).operation);
@@ -287,7 +287,7 @@ fn a_change_that_a_leader_hands_over_is_taken_to_the_next() {
     let world = World::new();
     let first = world.node(1);
     let second = world.node(2);
-    first.peers.connect(2, &second.api);
+    first.peers.connect(2, &second);
     second.consensus.change(|status| (status.leader, status.term.0) = (Some(NodeId(2)), 6));
     first.consensus.script_changes((0..10).map(|_| Err(ChangeError::NotLeader)));
     let consensus = first.consensus.clone();

@@ -8,7 +8,7 @@ use confman_core::host::{Host, Rng, Span, SpanKind, Traces};
 use confman_core::model::Write;
 use rand::RngExt;
 
-use super::{Attempt, Done, LeaderRequest, Operation, Routing};
+use super::{Attempt, Done, LeaderRequest, Operation, WritePath};
 use crate::replica::backend::Consensus;
 
 limits! {
@@ -118,8 +118,8 @@ impl Tracer {
     }
 }
 
-impl Routing {
-    /// [`Routing::propose`] in a span.
+impl WritePath {
+    /// [`WritePath::propose`] in a span.
     pub(super) async fn propose_traced(
         &self,
         request: &LeaderRequest<Operation>,
@@ -138,7 +138,7 @@ impl Routing {
         attempt
     }
 
-    /// [`Routing::forward`] in a span. The leader adds its own spans to it.
+    /// [`WritePath::forward`] in a span. The leader adds its own spans to it.
     pub(super) async fn forward_traced(
         &self,
         request: &LeaderRequest<Operation>,

@@ -25,7 +25,7 @@ use confman_core::model::{
     OpResult, Outcome, QuotaState, Requester, Usage, ValueType,
 };
 use confman_server::http::{HttpState, Options};
-use confman_service::features::Services;
+use confman_service::features::{ServiceParts, Services};
 use confman_service::replica::{ApiHandle, Backend, Consensus, Identity, Peers, State, Vault};
 use confman_storage::apply::ApplyStatus;
 use confman_storage::audit::AuditHandle;
@@ -259,11 +259,18 @@ impl FakeNode {
             in_flight_max: 100,
             per_second_max: 0,
         };
-        let (cluster, version) = ("test".to_owned(), "0.1.0".to_owned());
-        let identity =
-            Identity { cluster, node: NodeId(1), group: GroupId::MAIN, version, unencrypted: Default::default() };
-        let api = ApiHandle::start(&host, &config, identity, backend, Default::default());
-        let services = Services::new(api, Default::default(), Default::default());
+        let identity = Identity {
+            cluster: "test".to_owned(),
+            node: NodeId(1),
+            group: GroupId::MAIN,
+            version: "0.1.0".to_owned(),
+            newest_level: confman_core::base::Level::NEWEST,
+            unencrypted: Default::default(),
+        };
+        let api = ApiHandle::start(&host, &config, identity, backend, None);
+        let ServiceParts { services, reports, own_requests, .. } = Services::build(api, Default::default());
+        host.spawn("reports", reports.run());
+        host.spawn("own-requests", services.clone().serve_own(own_requests));
         FakeNode { outside, services, seen }
     }
 

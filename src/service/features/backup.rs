@@ -5,22 +5,26 @@
 //! the time must be a little in the future.
 
 use std::collections::BTreeSet;
+use std::fmt;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::task::Poll;
 use std::time::Duration;
 
 use confman_core::base::{GroupId, WallTime};
+use confman_core::metrics::Report;
 use futures_util::future::{Either, join, join_all, select};
 use futures_util::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
 
-use super::Wanted;
-use super::gateway::Gateway;
-use super::locator::Locator;
-use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving, SnapshotFile};
-use super::status::GroupStatus;
-use super::streams::ByteStream;
+use crate::health::HealthHandle;
 use crate::replica::{Backup, ReadError};
+use crate::routing::Wanted;
+use crate::routing::gateway::Gateway;
+use crate::routing::locator::Locator;
+use crate::routing::rpc::{Encoded, Rpc, RpcKind, Served, Serving, SnapshotFile};
+use crate::routing::streams::ByteStream;
 
 /// How far the time of each attempt is ahead, in milliseconds.
 const MARGINS_MS: [u64; 6] = [0, 100, 400, 400, 1600, 1600];
@@ -29,16 +33,41 @@ const MARGINS_MS: [u64; 6] = [0, 100, 400, 400, 1600, 1600];
 pub struct Backups {
     groups: Arc<Locator>,
     gateway: Arc<Gateway>,
-    status: Arc<GroupStatus>,
+    health: HealthHandle,
+    /// The time of the last complete backup, in Unix milliseconds, or 0.
+    last_success: Arc<AtomicU64>,
 }
 
 impl Backups {
-    pub(crate) fn new(groups: &Arc<Locator>, gateway: &Arc<Gateway>, status: &Arc<GroupStatus>) -> Arc<Backups> {
-        Arc::new(Backups { groups: groups.clone(), gateway: gateway.clone(), status: status.clone() })
+    pub(crate) fn new(groups: &Arc<Locator>, gateway: &Arc<Gateway>, health: &HealthHandle) -> Arc<Backups> {
+        Arc::new(Backups {
+            groups: groups.clone(),
+            gateway: gateway.clone(),
+            health: health.clone(),
+            last_success: Arc::default(),
+        })
     }
 
     /// Starts a backup with a section for each group. Fails with [`ReadError::Overloaded`] if too many are being sent.
     pub async fn backup(&self, wanted: &Wanted) -> Result<Backup, ReadError> {
+        let last_success = self.last_success.clone();
+        let clock = self.groups.host().clock.clone();
+        let record_success = stream::poll_fn(move |_| {
+            last_success.store(clock.wall().0, Ordering::Relaxed);
+            Poll::Ready(None)
+        });
+        Ok(self.open(wanted).await?.followed_by(vec![record_success.boxed()]))
+    }
+
+    pub(super) fn report_metrics(&self, report: &mut Report<'_>) -> fmt::Result {
+        report.gauge(
+            "confman_backup_last_success_timestamp_seconds",
+            "When this node last sent a complete backup, as Unix time. 0 if it did not since it started.",
+            self.last_success.load(Ordering::Relaxed) as f64 / 1000.0,
+        )
+    }
+
+    async fn open(&self, wanted: &Wanted) -> Result<Backup, ReadError> {
         if self.groups.splits() == 0 {
             let backup = self.groups.main().section(None).await?;
             if self.groups.splits() == 0 {
@@ -91,8 +120,8 @@ impl Backups {
 
     /// The groups that cannot reach a log time. A backup must be possible without a majority.
     async fn groups_without_cut(&self) -> BTreeSet<GroupId> {
-        let members = self.groups.main().ask_members().await;
-        let groups = self.status.describe(&members).into_iter();
+        let members = self.health.ask_members().await;
+        let groups = self.health.describe(&members).into_iter();
         groups.filter(|view| view.lacks_majority()).map(|view| view.group).collect()
     }
 

@@ -1,7 +1,6 @@
 //! What a leader reports about the timers and rollouts that have failed, or that wait.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::MutexGuard;
 use std::time::Duration;
 
 use confman_core::base::AlarmName;
@@ -9,7 +8,7 @@ use confman_core::base::limits::limits;
 use confman_core::metrics::Trouble;
 use confman_core::model::{Applied, Denial, Outcome};
 
-use crate::replica::{ApiHandle, WriteError};
+use crate::replica::WriteError;
 
 limits! {
     /// A timer or a rollout that waits for longer than this raises a warning.
@@ -59,22 +58,19 @@ impl Obstacle {
     }
 }
 
-/// The change requests of a group that need a person, by their ids. It is empty unless the replica leads.
-#[derive(Default)]
-pub struct TimerStatus {
-    pub failed: BTreeSet<String>,
-    pub overdue_timers: BTreeMap<String, Obstacle>,
-    pub overdue_rollouts: BTreeMap<String, Obstacle>,
-}
+/// The change requests that still wait after their time, by their ids.
+pub type Overdue = BTreeMap<String, Obstacle>;
 
-impl ApiHandle {
-    pub fn timer_status(&self) -> MutexGuard<'_, TimerStatus> {
-        self.shared.timers.lock().expect("no holder of this lock can panic")
-    }
+/// The change requests of a group whose timers need a person. It is empty unless the replica leads.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub struct TimerStatus {
+    /// The ids of those whose timer has ended without its effect.
+    pub failed: BTreeSet<String>,
+    pub overdue: Overdue,
 }
 
 /// The warning that names the overdue change requests of a node, with their obstacles.
-pub(super) fn overdue_trouble(overdue: &BTreeMap<String, Obstacle>) -> Option<Trouble> {
+pub(super) fn overdue_trouble(overdue: &Overdue) -> Option<Trouble> {
     let mut by_obstacle = BTreeMap::<Obstacle, BTreeSet<String>>::new();
     for (id, obstacle) in overdue {
         by_obstacle.entry(*obstacle).or_default().insert(id.clone());
@@ -102,7 +98,8 @@ mod tests {
     #[test]
     fn each_change_is_named_with_its_own_obstacle() {
         let full = Obstacle::of(&Err(WriteError::StorageFull { free_bytes: 0 })).unwrap();
-        let overdue = [("a", full), ("b", Obstacle::MasterKey), ("c", full)].map(|(id, it)| (id.to_owned(), it));
+        let overdue =
+            [("a", full), ("b", Obstacle::MasterKey), ("c", full)].map(|(id, obstacle)| (id.to_owned(), obstacle));
         let detail = overdue_trouble(&overdue.into()).unwrap().detail;
         assert!(detail.contains("master key (b). ") && detail.ends_with("is full (a, c)"), "{detail}");
         assert_eq!(overdue_trouble(&BTreeMap::new()), None);

@@ -8,37 +8,20 @@ use std::time::Duration;
 
 use confman_core::base::{Level, NodeId};
 use confman_core::model::Op;
-use serde::{Deserialize, Serialize};
 
-use super::{MemberView, NodeReport};
-use crate::replica::actor::ApiHandle;
+use super::{HealthHandle, MemberView, NodeReport};
+use crate::replica::ApiHandle;
 
 /// The first version that reads each level. Older versions name it when they refuse the data.
 const FIRST_VERSIONS: [&str; Level::NEWEST.0 as usize] =
     ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"];
 
 /// The formats that this node supports, and its upgrade settings.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Formats {
+#[derive(Clone, Copy)]
+struct Formats {
     /// The newest level that it reads.
-    pub newest: Level,
-    /// How long all members must have run a version that reads a new level before the cluster uses that level.
-    pub finish_after: Duration,
-}
-
-impl Default for Formats {
-    fn default() -> Formats {
-        Formats { newest: Level::NEWEST, finish_after: Duration::ZERO }
-    }
-}
-
-/// The formats that a node reports.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Reads {
-    /// The newest level that the node reads.
-    pub newest: Level,
-    /// How long it has been running.
-    pub running_ms: u64,
+    newest: Level,
+    finish_after: Duration,
 }
 
 /// The format level of the cluster, and the condition for the next level.
@@ -114,36 +97,16 @@ pub fn outdated_advice(level: Level) -> String {
     )
 }
 
-/// Whether a leader takes an operation below [`Level::OLDEST_SERVED`]. A split or a move must be able to end, because
-/// the level cannot be raised while it copies, or while a lost member remains.
-pub(crate) fn is_allowed_at_any_level(op: &Op) -> bool {
-    matches!(op, Op::RaiseLevel { .. } | Op::Group(_) | Op::Tick)
-}
-
-impl ApiHandle {
-    pub(crate) fn formats(&self) -> Formats {
-        self.shared.formats
-    }
-
-    pub(crate) fn reads(&self) -> Reads {
-        let running = self.shared.host.clock.now().since(self.shared.started);
-        Reads { newest: self.formats().newest, running_ms: u64::try_from(running.as_millis()).unwrap_or(u64::MAX) }
-    }
-
-    /// The level of this replica, if it is too old to serve clients. A cluster that is still forming has none yet.
-    pub fn outdated_level(&self) -> Option<Level> {
-        let view = self.shared.backend.state.view();
-        (view.level() < Level::OLDEST_SERVED && view.cursor_key().is_some()).then(|| view.level())
-    }
-
-    /// A voter of an older version that has caught up in this group. It may serve a level that this version does not.
-    pub async fn older_voter(&self) -> Option<NodeId> {
-        let group = self.identity().group;
-        let newest = self.formats().newest;
+impl HealthHandle {
+    /// A voter of an older version that has caught up in the group of a replica. It may serve a level that this version
+    /// does not.
+    pub async fn older_voter(&self, replica: &ApiHandle) -> Option<NodeId> {
+        let group = replica.identity().group;
+        let newest = replica.identity().newest_level;
         let may_lead = |report: &NodeReport| {
             report.reads.newest < newest && report.groups.iter().any(|own| own.group == group && own.caught_up)
         };
-        let members = self.ask_members().await;
+        let (members, _) = self.ask_group(replica).await;
         members
             .iter()
             .find(|member| member.voter && member.report.as_ref().is_ok_and(may_lead))
@@ -151,13 +114,15 @@ impl ApiHandle {
     }
 
     /// The state of the upgrade according to these reports.
-    pub fn upgrade_of(&self, members: &[MemberView]) -> Upgrade {
-        let view = self.shared.backend.state.view();
-        let mut upgrade = Upgrade::of(view.level(), self.formats(), members);
+    pub(super) fn upgrade_of(&self, members: &[MemberView]) -> Upgrade {
+        let identity = self.main().identity();
+        let own = Formats { newest: identity.newest_level, finish_after: self.options.finish_upgrade_after };
+        let view = self.main().shared.backend.state.view();
+        let mut upgrade = Upgrade::of(view.level(), own, members);
         // Apply raises no level meanwhile.
         if view.registry().is_copying() && matches!(upgrade.waits, Some(Waits::Still(_))) {
             let why = "waits for the end of a split: see `confman group list`".to_owned();
-            upgrade.waits = Some(Waits::For(vec![(self.identity().node, why)]));
+            upgrade.waits = Some(Waits::For(vec![(identity.node, why)]));
         }
         upgrade
     }
@@ -172,12 +137,14 @@ impl ApiHandle {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::health::Reads;
     use crate::testing::World;
 
     const OWN: Formats = Formats { newest: Level(7), finish_after: Duration::from_secs(60) };
 
     fn member(id: u64, newest: u16, running_ms: u64) -> MemberView {
-        let mut report = World::new().node(id).api.report();
+        let node = World::new().node(id);
+        let (mut report, _) = node.services.health.status_of(&node.api);
         report.version = format!("0.{newest}.0");
         report.reads = Reads { newest: Level(newest), running_ms };
         MemberView {

@@ -14,7 +14,7 @@ use confman_core::base::{Monotonic, NodeId, sha256};
 use confman_core::host::Rng;
 use rand::RngExt;
 
-use super::actor::ApiHandle;
+use crate::replica::ApiHandle;
 
 limits! {
     /// How long a ticket is valid.
@@ -30,45 +30,53 @@ const TICKET_CHARS_MAX: usize = 64;
 /// Whom a ticket stands for, as `http/rest/tickets.rs` encodes it.
 type Holder = Bytes;
 
-/// The unused tickets that this node issued.
-pub(crate) struct Tickets {
-    secrets: Mutex<Rng>,
-    /// Keyed by the ticket's digest, so that the time of a lookup reveals nothing about the ticket.
-    good: Mutex<BTreeMap<[u8; 32], (Holder, Monotonic)>>,
+/// Issues tickets, and accepts those of all nodes.
+pub struct Tickets {
+    /// The replica of group 0.
+    main: ApiHandle,
+    /// The lock makes the use of a ticket atomic. Nothing waits while it is held.
+    issued: Mutex<Issued>,
 }
 
-impl Tickets {
-    pub fn new(secrets: Rng) -> Tickets {
-        Tickets { secrets: Mutex::new(secrets), good: Mutex::default() }
-    }
+/// The unused tickets that this node issued.
+struct Issued {
+    secrets: Rng,
+    /// Keyed by the ticket's digest, so that the time of a lookup reveals nothing about the ticket.
+    good: BTreeMap<[u8; 32], (Holder, Monotonic)>,
+}
 
-    fn good(&self) -> MutexGuard<'_, BTreeMap<[u8; 32], (Holder, Monotonic)>> {
-        self.good.lock().expect("no holder of this lock can panic")
-    }
-
-    fn give(&self, node: NodeId, holder: Holder, now: Monotonic) -> Option<String> {
-        let secret: [u8; 24] = self.secrets.lock().expect("no holder of this lock can panic").random();
+impl Issued {
+    fn give(&mut self, node: NodeId, holder: Holder, now: Monotonic) -> Option<String> {
+        let secret: [u8; 24] = self.secrets.random();
         let ticket = format!("{node}.{}", URL_SAFE_NO_PAD.encode(secret));
-        let mut good = self.good();
-        if good.len() >= TICKETS_MAX.get() {
-            good.retain(|_, (_, until)| *until > now);
+        if self.good.len() >= TICKETS_MAX.get() {
+            self.good.retain(|_, (_, until)| *until > now);
         }
-        let has_room = good.len() < TICKETS_MAX.get();
+        let has_room = self.good.len() < TICKETS_MAX.get();
         if has_room {
-            good.insert(sha256(&[ticket.as_bytes()]), (holder, now.after(GOOD_FOR.get())));
+            self.good.insert(sha256(&[ticket.as_bytes()]), (holder, now.after(GOOD_FOR.get())));
         }
         has_room.then_some(ticket)
     }
 
-    fn take(&self, ticket: &[u8], now: Monotonic) -> Option<Holder> {
-        self.good().remove(&sha256(&[ticket])).filter(|(_, until)| *until > now).map(|(holder, _)| holder)
+    fn take(&mut self, ticket: &[u8], now: Monotonic) -> Option<Holder> {
+        self.good.remove(&sha256(&[ticket])).filter(|(_, until)| *until > now).map(|(holder, _)| holder)
     }
 }
 
-impl ApiHandle {
+impl Tickets {
+    pub(super) fn new(main: &ApiHandle) -> Tickets {
+        let issued = Issued { secrets: main.shared.host.entropy.fork("watch-ticket"), good: BTreeMap::new() };
+        Tickets { main: main.clone(), issued: Mutex::new(issued) }
+    }
+
+    fn issued(&self) -> MutexGuard<'_, Issued> {
+        self.issued.lock().expect("no holder of this lock can panic")
+    }
+
     /// Issues a ticket. `None` if this node has reached its maximum of valid tickets.
     pub fn give_ticket(&self, holder: Holder) -> Option<String> {
-        self.shared.tickets.give(self.shared.identity.node, holder, self.shared.host.clock.now())
+        self.issued().give(self.main.shared.identity.node, holder, self.main.shared.host.clock.now())
     }
 
     /// Uses up a ticket of any node, and returns whom it stands for. `None` if the ticket is invalid, or if its node
@@ -78,23 +86,23 @@ impl ApiHandle {
         if ticket.len() > TICKET_CHARS_MAX {
             return None;
         }
-        let now = self.shared.host.clock.now();
-        if giver == self.shared.identity.node {
-            return self.shared.tickets.take(ticket.as_bytes(), now);
+        let now = self.main.shared.host.clock.now();
+        if giver == self.main.shared.identity.node {
+            return self.issued().take(ticket.as_bytes(), now);
         }
-        let address = self.shared.backend.status.borrow().members.get(&giver)?.peer.clone();
+        let address = self.main.shared.backend.status.borrow().members.get(&giver)?.peer.clone();
         let to = PeerTarget { node: giver, address };
-        let group = self.shared.identity.group;
+        let group = self.main.shared.identity.group;
         let body = Bytes::copy_from_slice(ticket.as_bytes());
         let deadline = now.after(ASKED_FOR.get());
-        let call = self.shared.backend.peers.call(to, group, FrameKind::Ticket, body, deadline);
-        let answer = self.shared.host.until(deadline, call).await?;
+        let call = self.main.shared.backend.peers.call(to, group, FrameKind::Ticket, body, deadline);
+        let answer = self.main.shared.host.until(deadline, call).await?;
         answer.ok().filter(|holder| !holder.is_empty())
     }
 
     /// Handles a ticket request from another node ([`FrameKind::Ticket`]). Returns the holder, or nothing if the ticket
     /// is invalid.
-    pub fn handle_ticket(&self, ticket: &[u8]) -> Bytes {
-        self.shared.tickets.take(ticket, self.shared.host.clock.now()).unwrap_or_default()
+    pub(super) fn handle_ticket(&self, ticket: &[u8]) -> Bytes {
+        self.issued().take(ticket, self.main.shared.host.clock.now()).unwrap_or_default()
     }
 }

@@ -1,8 +1,16 @@
 //! Reports, and the alarms that compare them.
 
+use bytes::Bytes;
 use confman_consensus::peer::PeerError;
+use confman_consensus::raft::RaftRole;
+use confman_core::base::{AlarmName, GroupId, LogId, NodeId, Term, WallTime};
+use confman_core::config::Unencrypted;
 
+use super::actor::COMPARE_EVERY;
+use super::alarms::{key_sets_that_differ, state_mismatches};
 use super::*;
+use crate::replica::GroupReport;
+use crate::replica::write::forward;
 use crate::testing::{World, member};
 
 fn report(applied: Option<LogId>, state_hash: u128, key_set: u64) -> NodeReport {
@@ -34,8 +42,8 @@ fn report(applied: Option<LogId>, state_hash: u128, key_set: u64) -> NodeReport 
 
 /// The response of a healthy node.
 fn response_with(report: &NodeReport) -> Bytes {
-    let health = Health::default();
-    forward::encode(&(report, &health, &health.troubles))
+    let conditions = NodeConditions::default();
+    forward::encode(&(report, &conditions, &conditions.troubles))
 }
 
 fn view(node: u64, report: Result<NodeReport, String>) -> MemberView {
@@ -86,11 +94,38 @@ fn a_leader_compares_states_unasked() {
     node.consensus.change(|status| status.role = RaftRole::Leader);
     node.state.set_hash(7);
     node.peers.answer(2, Ok(response_with(&report(node.state.applied(), 8, 0))));
-    let host = node.api.shared.host.clone();
-    let watching = node.api.clone().watch_states();
-    let until = host.clock.now().after(COMPARE_EVERY.get() * 2);
-    assert!(world.run(async move { host.until(until, watching).await.is_none() }));
-    assert_eq!(node.api.mismatches(&[]).len(), 1);
+    world.run(node.host.sleep(COMPARE_EVERY.get() * 2));
+    assert_eq!(node.services.health.view().mismatches.len(), 1);
+    assert!(node.services.health.view().comparison.alarms.iter().any(|alarm| alarm.nodes == [NodeId(1), NodeId(2)]));
+
+    node.consensus.change(|status| status.role = RaftRole::Follower);
+    world.run(node.host.sleep(COMPARE_EVERY.get() * 2));
+    assert_eq!(node.services.health.view().mismatches.len(), 1);
+    assert_eq!(node.services.health.view().comparison.alarms, []);
+}
+
+#[test]
+fn overdue_changes_count_while_their_group_is_on_this_node() {
+    let world = World::new();
+    let node = world.node(1);
+    let health = &node.services.health;
+    let overdue = |id: &str| Overdue::from([(id.to_owned(), Obstacle::FullDisk)]);
+    world.run(async {
+        health.report_timers(GroupId::MAIN, TimerStatus { overdue: overdue("timer"), ..TimerStatus::default() }).await;
+        health.report_rollouts(GroupId::MAIN, overdue("rollout")).await;
+        health.report_rollouts(GroupId(1), overdue("elsewhere")).await;
+        node.host.sleep(OVERDUE_AFTER.get()).await;
+    });
+    let conditions = health.conditions();
+    assert_eq!(conditions.timers.overdue, ["rollout".to_owned(), "timer".to_owned()].into());
+    assert!(conditions.has_any(&[AlarmName::ChangeOverdue]));
+
+    world.run(async {
+        health.report_timers(GroupId::MAIN, TimerStatus::default()).await;
+        health.report_rollouts(GroupId::MAIN, Overdue::new()).await;
+        node.host.sleep(OVERDUE_AFTER.get()).await;
+    });
+    assert_eq!(health.conditions(), NodeConditions::default());
 }
 
 #[test]
@@ -102,17 +137,16 @@ fn a_silent_member_is_named_and_an_alarm_stays() {
     theirs.clock = node.api.shared.host.clock.wall();
     node.peers.answer(2, Ok(response_with(&theirs)));
     node.peers.hang(3);
-    let api = node.api.clone();
-    let seen = world.run(async move { api.cluster().await });
+    let seen = world.run(node.services.health.cluster());
     assert_eq!(seen.members.len(), 3);
     assert_eq!(seen.members[2].report, Err("no answer within 500 ms".to_owned().into()));
     assert_eq!(seen.alarms.len(), 1);
+    world.run(node.host.sleep(OVERDUE_AFTER.get()));
 
     theirs.groups[0].state_hash = 7;
     node.peers.answer(2, Ok(response_with(&theirs)));
     node.peers.answer(3, Err(PeerError::Unreachable("refused".to_owned())));
-    let api = node.api.clone();
-    let seen = world.run(async move { api.cluster().await });
+    let seen = world.run(node.services.health.cluster());
     assert_eq!(seen.alarms.len(), 1, "it stays until someone looked");
     assert_eq!(seen.members[2].report.as_ref().unwrap_err().to_string(), "the peer cannot be reached: refused");
 }

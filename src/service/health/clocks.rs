@@ -61,10 +61,11 @@ pub(super) fn behind_log_time(members: &[MemberView], log_time: WallTime) -> Opt
 /// A warning if log time waits for a slow clock. Call it if too few clocks are known to outvote that one.
 pub(super) fn that_stop_log_time(members: &[MemberView], log_time: WallTime) -> Option<Warning> {
     let voters = members.iter().filter(|member| member.voter);
-    let clocks: Vec<_> = voters.filter_map(|it| Some((it.node.0, it.report.as_ref().ok()?.clock))).collect();
+    let clocks: Vec<_> = voters.filter_map(|voter| Some((voter.node.0, voter.report.as_ref().ok()?.clock))).collect();
     let (ahead, latest) = clocks.iter().copied().max_by_key(|(_, clock)| *clock)?;
-    let earlier_than =
-        |time| clocks.iter().filter(|it| it.1.after(OFF_MAX.get()) < time).map(|it| it.0).collect::<Vec<_>>();
+    let earlier_than = |time| {
+        clocks.iter().filter(|(_, clock)| clock.after(OFF_MAX.get()) < time).map(|(node, _)| *node).collect::<Vec<_>>()
+    };
     // A leader may know more clocks than this node.
     if log_time.after(RUNS_WITHIN.get()) > latest || earlier_than(latest).is_empty() {
         return None;
@@ -98,7 +99,7 @@ fn is_far(a: WallTime, b: WallTime) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::replica::cluster::NodeReport;
+    use crate::health::NodeReport;
     use crate::testing::member;
 
     const NOW: u64 = 1_700_000_000_000;
