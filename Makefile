@@ -32,7 +32,7 @@ SIM_swarm = target/swarm/swarm/examples/sim
 SIM = $(SIM_$(PROFILE))
 
 # With any test among its targets, cargo selects the features of all tests. So `make test` reuses all of this build.
-# The variables are those of scripts/builds.py.
+# The variables are those of scripts/checks/builds.py.
 DEV_BUILD = CARGO_INCREMENTAL=$${CARGO_INCREMENTAL:-0} $(if $(RUSTFLAGS),RUSTFLAGS="$$RUSTFLAGS --cfg madsim" )cargo build --locked --workspace --test tidy
 
 # Where cargo builds, which the environment or a configuration of cargo's may have elsewhere.

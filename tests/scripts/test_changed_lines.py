@@ -7,7 +7,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts"))
 
-from changed_lines import git, since
+from planted.changed_lines import git, since
 
 
 def lines(name, count):

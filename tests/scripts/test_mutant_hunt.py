@@ -6,8 +6,8 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts"))
 
-from mutant_hunt import hunt
-from mutant_runs import Run
+from planted.mutant_hunt import hunt
+from planted.mutant_runs import Run
 
 SCHEDULES = [str(number) for number in range(200)]
 

@@ -9,7 +9,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts"))
 
-import mutations
+from planted import mutations
 
 PROGRAM = """
 struct Point { x: usize }

@@ -7,9 +7,8 @@ import sys
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts"))
-import parts
-import runner
-from runner import Lane, Part, Verdict
+from checks import parts, runner
+from checks.runner import Lane, Part, Verdict
 
 
 def quietly(function, *arguments, **options):

@@ -101,7 +101,7 @@ impl Release {
             return Some(self);
         }
         let Release { version, commit, .. } = self;
-        // `scripts/runner.py` allows this skip by its text.
+        // `scripts/checks/runner.py` allows this skip by its text.
         skip(&format!("the tests that run the program of version {version}: ../shared/released/{commit} is missing"));
         None
     }

@@ -25,7 +25,7 @@ const WAL: WalSettings = WalSettings { segment_bytes: 64 << 10, reserve_bytes: 0
 /// The head of each group's audit chain, in hexadecimal.
 type AuditHeads = BTreeMap<GroupId, String>;
 
-/// `log.tar.xz` has the requests of `scripts/release_rules.py`, and nothing has purged its log.
+/// `log.tar.xz` has the requests of `scripts/releases/release_rules.py`, and nothing has purged its log.
 pub(super) fn its_whole_log_replays(release: &Release) {
     let folder = release.scratch.path();
     release.record().unpack("log.tar.xz", folder);

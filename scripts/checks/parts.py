@@ -1,6 +1,6 @@
 """The parts of the tests, in their tiers. Cheap ones come first. `$TARGET` is the folder in which cargo builds."""
 
-from runner import Lane, Part, Verdict
+from checks.runner import Lane, Part, Verdict
 
 SKIPPED = Verdict.SKIPPED
 COMPUTE = Lane.COMPUTE
@@ -13,10 +13,10 @@ SIM = '"$PWD/target/planted/release/examples/sim"'
 # At a low priority, a run can wait long for a processor.
 PATIENT = "--limit-s 1800"
 # At least 200 s of CPU. They are fixed, so that a commit has one verdict. Advance them with each piece of work.
-PLAIN_SEEDS = "--from 116000 --seeds 135"
+PLAIN_SEEDS = "--from 117000 --seeds 135"
 
 BUILDS = [
-    Part("build", "the unoptimised program, simulator and tests", "scripts/tests build", lane=COMPUTE),
+    Part("build", "the unoptimised program, simulator and tests", "scripts/rust-tests build", lane=COMPUTE),
     Part(
         "build-release",
         "the product alone, as cargo install builds it",
@@ -28,11 +28,11 @@ BUILDS = [
 
 # The same seeds and cases in every run: one commit, one verdict.
 QUICK = [
-    Part("tidy", "the rules of the source", "scripts/tests tidy"),
+    Part("tidy", "the rules of the source", "scripts/rust-tests tidy"),
     Part("bugs-apply", "each planted bug finds the text that it replaces", "scripts/sim-mutants --check"),
-    Part("limits", "limits can be lowered in any crate", "scripts/tests run limits", "build"),
-    Part("unit", "the unit tests of all crates, and the pinned bytes", "scripts/tests unit", "build"),
-    Part("black-box", "each area on real nodes, and the data of the releases", "scripts/tests quick", "build"),
+    Part("limits", "limits can be lowered in any crate", "scripts/rust-tests run limits", "build"),
+    Part("unit", "the unit tests of all crates, and the pinned bytes", "scripts/rust-tests unit", "build"),
+    Part("black-box", "each area on real nodes, and the data of the releases", "scripts/rust-tests quick", "build"),
     Part("seeds", "some simulated clusters", f"{QUICK_SIM} swarm --from 3 --seeds 3 {PATIENT}", "build", COMPUTE),
     Part("twin", "one seed in two processes", f"{QUICK_SIM} twin --seed 42 {PATIENT}", "build", COMPUTE),
 ]
@@ -44,7 +44,7 @@ REST = [
         "the Cargo.lock of the fuzz targets",
         "cargo metadata -q --locked --format-version 1 --manifest-path tests/fuzz/Cargo.toml >/dev/null",
     ),
-    Part("clippy", "all Rust code, without a warning", "scripts/tests lints", "build"),
+    Part("clippy", "all Rust code, without a warning", "scripts/rust-tests lints", "build"),
     Part("install", "cargo install --git finds one program", "scripts/can-install", exit_3=SKIPPED),
     Part("scripts", "the tests of the scripts", "python3 -B -m unittest discover tests/scripts"),
     Part("scripts-lint", "shellcheck, ruff, mypy, except for lint-exempt.txt", "scripts/lint", exit_3=SKIPPED),
@@ -61,9 +61,9 @@ REST = [
         "the feature client, without the others",
         "cargo build -q --locked --no-default-features --features client --target-dir target/client",
     ),
-    Part("host", "the contract of the host's traits", "scripts/tests run host_contract", "build"),
-    Part("fuzz-seeds", "the fuzz targets on their seeds", "scripts/tests run fuzz_seeds", "build"),
-    Part("rust-docs", "the examples and links of rustdoc", "scripts/tests docs", "build"),
+    Part("host", "the contract of the host's traits", "scripts/rust-tests run host_contract", "build"),
+    Part("fuzz-seeds", "the fuzz targets on their seeds", "scripts/rust-tests run fuzz_seeds", "build"),
+    Part("rust-docs", "the examples and links of rustdoc", "scripts/rust-tests docs", "build"),
     Part(
         "chaos",
         "a minute of network faults and kills",
@@ -99,12 +99,12 @@ REST = [
     ),
     Part("sdk", "the contract of five clients", f"{WITH_RELEASE} scripts/sdk test", "build-release", exit_3=SKIPPED),
     Part(
-        "black-box-rest", "the other tests on real nodes", f"{WITH_RELEASE} scripts/tests rest", "build build-release"
+        "black-box-rest", "the other tests on real nodes", f"{WITH_RELEASE} scripts/rust-tests rest", "build build-release"
     ),
     Part(
         "simulator",
         "its commands and hosts, and a run's page in a browser",
-        f"{WITH_RELEASE} CONFMAN_SIM={SIM} scripts/tests run all",
+        f"{WITH_RELEASE} CONFMAN_SIM={SIM} scripts/rust-tests run all",
         "build build-release build-planted",
     ),
     Part(
@@ -147,7 +147,7 @@ REST = [
     ),
     Part("plain-seeds", "seeds with all kinds of faults", f"{SIM} swarm {PLAIN_SEEDS} {PATIENT}", "build-planted", COMPUTE),
     Part(
-        "alone", "tests that need the machine", f"{WITH_RELEASE} scripts/tests alone", "build build-release", Lane.ALONE
+        "alone", "tests that need the machine", f"{WITH_RELEASE} scripts/rust-tests alone", "build build-release", Lane.ALONE
     ),
 ]
 
@@ -156,7 +156,7 @@ NIGHT = [
     Part(
         "properties",
         "property tests with fresh cases",
-        'export PROPTEST_RNG_SEED=$RANDOM; echo "PROPTEST_RNG_SEED=$PROPTEST_RNG_SEED"; PROPTEST_CASES=512 scripts/tests unit',
+        'export PROPTEST_RNG_SEED=$RANDOM; echo "PROPTEST_RNG_SEED=$PROPTEST_RNG_SEED"; PROPTEST_CASES=512 scripts/rust-tests unit',
         "build",
     ),
     Part("memory", "the largest requests, files and templates", f"scripts/memory {RELEASE}", "build-release"),
@@ -217,7 +217,7 @@ NIGHT = [
 CHECK = [
     *(part for part in QUICK + REST if part.name in ("tidy", "bugs-apply", "format", "fuzz-lock")),
     Part(
-        "changed", "clippy, and the unit tests of the crates that have changed", "scripts/tests changed", lane=COMPUTE
+        "changed", "clippy, and the unit tests of the crates that have changed", "scripts/rust-tests changed", lane=COMPUTE
     ),
 ]
 

@@ -11,7 +11,7 @@ import random
 import socket
 from concurrent.futures import ThreadPoolExecutor
 
-from bench_cluster import KEY, Cluster, raw_request
+from benchmarks.bench_cluster import KEY, Cluster, raw_request
 
 NAMESPACES = ["base", *(f"{team}/{stage}" for team in ("shop", "mail", "search") for stage in ("dev", "prod"))]
 # Method, path, and body.

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import quote
 
-from bench_cluster import Cluster, Figures, value
+from benchmarks.bench_cluster import Cluster, Figures, value
 
 ENVIRONMENTS = ("dev", "test", "staging", "prod")
 SERVICES_PER_TEAM = 10

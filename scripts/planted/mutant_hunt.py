@@ -6,7 +6,7 @@ is repeated with fewer of them. A mutant is caught only by a run that it has had
 
 import collections
 
-from mutant_runs import Run, Runs
+from planted.mutant_runs import Run, Runs
 
 # The number of runs that each mutant gets before it shares any.
 FIRST_RUNS = 3

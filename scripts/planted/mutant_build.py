@@ -9,11 +9,10 @@ import shutil
 import subprocess
 import sys
 
-import changed_lines
-import mutations
-from mutations import Mutation
+from planted import changed_lines, mutations
+from planted.mutations import Mutation
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 WORK = ROOT / "target" / "mutants"
 TREE = WORK / "mechanical"
 # The code that the simulator answers for. The rest is the real host, the commands, and pure functions of texts.

@@ -7,7 +7,7 @@ that a level has changed. A refusal is an effect too: its receipt is a row of th
 import contextlib
 from datetime import UTC, datetime, timedelta
 
-from release_node import (
+from releases.release_node import (
     ADMIN_KEY,
     MANUAL_STAGE,
     QUIET_HOOK,

@@ -12,8 +12,8 @@ import threading
 import time
 from collections.abc import Iterator
 
-from bench_cluster import Cluster, Figures, value
-from company import for_each
+from benchmarks.bench_cluster import Cluster, Figures, value
+from benchmarks.company import for_each
 
 GRANTS = 2000
 AUDIENCE = "bench"

@@ -17,7 +17,7 @@ import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from bench_cluster import Cluster, Figures, raw_request, value
+from benchmarks.bench_cluster import Cluster, Figures, raw_request, value
 
 CALLGRIND = ["valgrind", "--tool=callgrind", "--collect-systime=yes", "--compress-strings=no"]
 CALLGRIND += ["--dump-instr=yes"]

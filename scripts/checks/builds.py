@@ -7,7 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 # With this variable, clippy lints our crates while it compiles them. `cargo clippy` would pass over all code again.
 CLIPPY = "CONFMAN_CLIPPY"
 

@@ -15,8 +15,8 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterable
 
-import mutations
-from mutant_build import ROOT, Broken, Build
+from planted import mutations
+from planted.mutant_build import ROOT, Broken, Build
 
 CORPUS = ROOT / "sim-tests" / "corpus.jsonl"
 # A mutant can loop, or allocate without an end.

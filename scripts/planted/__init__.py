@@ -1,0 +1,1 @@
+"""Builds the simulator with its planted bugs, and searches for them."""

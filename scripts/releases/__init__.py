@@ -1,0 +1,1 @@
+"""Runs a released program, to record its data and its rules."""
