@@ -1,7 +1,10 @@
-//! The names of all alarms. `src/docs/alarms.md` has an entry for each, and `confman status` links to it.
+//! All alarms, each with its name, its title, and the advice that its detail does not give.
+//!
+//! The name is also the heading of its runbook in `src/docs/alarms.md`. The console reads this table from
+//! `src/console/api/alarms.json`, which the test below writes with `UPDATE_EXPECT=1`.
 
 macro_rules! alarms {
-    ($($variant:ident = $text:literal,)+) => {
+    ($($variant:ident = $text:literal, $title:literal $(, $advice:literal)?;)+) => {
         /// An alarm that this version can raise. Between nodes and in the API it is a text, because a newer node may
         /// know more of them.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,6 +20,20 @@ macro_rules! alarms {
                     $(AlarmName::$variant => $text,)+
                 }
             }
+
+            pub fn title(self) -> &'static str {
+                match self {
+                    $(AlarmName::$variant => $title,)+
+                }
+            }
+
+            /// `None` if the detail of the alarm has the next step. Backticks enclose commands.
+            pub fn advice(self) -> Option<&'static str> {
+                match self {
+                    $($(AlarmName::$variant => Some($advice),)?)+
+                    _ => None,
+                }
+            }
         }
     };
 }
@@ -28,50 +45,83 @@ impl PartialEq<AlarmName> for String {
 }
 
 alarms! {
-    AddressWrong = "address-wrong",
-    ApiKeysDiffer = "api-keys-differ",
-    CatchingUp = "catching-up",
-    CertificateExpires = "certificate-expires",
-    ChangeFailed = "change-failed",
-    ChangeOverdue = "change-overdue",
-    ClocksDiffer = "clocks-differ",
-    CutOff = "cut-off",
-    DescriptorsExhausted = "descriptors-exhausted",
-    DiskFull = "disk-full",
-    DiskSlow = "disk-slow",
-    DiskStuck = "disk-stuck",
-    DiskTight = "disk-tight",
-    ErasureUnfinished = "erasure-unfinished",
-    HandoverPostponed = "handover-postponed",
-    HistoryDiffers = "history-differs",
-    HooksFailing = "hooks-failing",
-    HooksPaused = "hooks-paused",
-    IssuerKeysMissing = "issuer-keys-missing",
-    KeyFile = "key-file",
-    LinkBroken = "link-broken",
-    LinkMtu = "link-mtu",
-    LinkUnstable = "link-unstable",
-    LogDropped = "log-dropped",
-    LogTimeAhead = "log-time-ahead",
-    LogTimeStopped = "log-time-stopped",
-    MasterKeyMissing = "master-key-missing",
-    MoveWaits = "move-waits",
-    NoLeader = "no-leader",
-    NoMajority = "no-majority",
-    NoProgress = "no-progress",
-    NoService = "no-service",
-    NotAMember = "not-a-member",
-    PortDead = "port-dead",
-    ReplicaFailing = "replica-failing",
-    ResolverFailing = "resolver-failing",
-    RolledBack = "rolled-back",
-    SlowLink = "slow-link",
-    SnapshotFailing = "snapshot-failing",
-    SplitWaits = "split-waits",
-    StateDamaged = "state-damaged",
-    StateHashMismatch = "state-hash-mismatch",
-    StoreSlow = "store-slow",
-    StoreStuck = "store-stuck",
-    Unreachable = "unreachable",
-    UpgradeUnfinished = "upgrade-unfinished",
+    AddressWrong = "address-wrong", "Wrong peer address";
+    ApiKeysDiffer = "api-keys-differ", "Nodes accept different keys",
+        "Install the same `[auth]` settings on all nodes, and reload them.";
+    CatchingUp = "catching-up", "Catching up";
+    CertificateExpires = "certificate-expires", "A certificate expires";
+    ChangeFailed = "change-failed", "Change failed",
+        "A value that nobody has confirmed may be live. The change says why.";
+    ChangeOverdue = "change-overdue", "Change overdue",
+        "The timer continues by itself once the cause is gone.";
+    ClocksDiffer = "clocks-differ", "Clocks differ",
+        "Correct the clock of the node, and check its time synchronization.";
+    CutOff = "cut-off", "Cut off";
+    DescriptorsExhausted = "descriptors-exhausted", "Too many open files";
+    DiskFull = "disk-full", "Disk full";
+    DiskSlow = "disk-slow", "Slow disk";
+    DiskStuck = "disk-stuck", "Stuck disk";
+    DiskTight = "disk-tight", "Work waits for disk space";
+    ErasureUnfinished = "erasure-unfinished", "Erasure unfinished";
+    HandoverPostponed = "handover-postponed", "Handover postponed";
+    HistoryDiffers = "history-differs", "Nodes have different history settings",
+        "Install the same `[history]` settings, and restart the nodes that had others.";
+    HooksFailing = "hooks-failing", "A hook keeps failing";
+    HooksPaused = "hooks-paused", "Hooks are paused";
+    IssuerKeysMissing = "issuer-keys-missing", "Keys of an issuer are missing";
+    KeyFile = "key-file", "Unusable key file";
+    LinkBroken = "link-broken", "Broken link";
+    LinkMtu = "link-mtu", "Large packets are lost";
+    LinkUnstable = "link-unstable", "Unstable link";
+    LogDropped = "log-dropped", "Log lines dropped";
+    LogTimeAhead = "log-time-ahead", "Log time is ahead";
+    LogTimeStopped = "log-time-stopped", "Log time stands still";
+    MasterKeyMissing = "master-key-missing", "Master key missing",
+        "While this node leads, hooks and some timers wait.";
+    MoveWaits = "move-waits", "A move waits";
+    NoLeader = "no-leader", "No leader";
+    NoMajority = "no-majority", "No majority",
+        "Restore the nodes or the network. The cluster then continues by itself. If a majority is lost for good, follow Disaster recovery in the manual.";
+    NoProgress = "no-progress", "No progress",
+        "The node serves old data. It catches up by itself once the cause is gone.";
+    NoService = "no-service", "Serves no clients";
+    NotAMember = "not-a-member", "Not a member",
+        "If the node waits to be added, run the command in its log. If it was removed, stop it.";
+    PortDead = "port-dead", "Clients cannot connect";
+    ReplicaFailing = "replica-failing", "Cannot make a replica";
+    ResolverFailing = "resolver-failing", "Name resolution fails";
+    RolledBack = "rolled-back", "Disk rolled back";
+    SlowLink = "slow-link", "Slow link",
+        "After a change of the settings, restart the nodes one at a time.";
+    SnapshotFailing = "snapshot-failing", "Cannot store a snapshot";
+    SplitWaits = "split-waits", "A split waits";
+    StateDamaged = "state-damaged", "Damaged store",
+        "Restart the node. It repairs itself, or logs what it cannot repair.";
+    StateHashMismatch = "state-hash-mismatch", "Nodes have different data",
+        "Keep both data directories and report the bug. Replace the node that differs from all others with `confman cluster replace`.";
+    StoreSlow = "store-slow", "Slow store";
+    StoreStuck = "store-stuck", "Stuck store";
+    Unreachable = "unreachable", "Unreachable";
+    UpgradeUnfinished = "upgrade-unfinished", "Upgrade unfinished";
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Map, json};
+
+    use super::*;
+
+    #[test]
+    fn the_console_has_the_same_table() {
+        let mut table = Map::new();
+        for alarm in AlarmName::ALL {
+            let row = match alarm.advice() {
+                Some(advice) => json!({ "advice": advice, "title": alarm.title() }),
+                None => json!({ "title": alarm.title() }),
+            };
+            table.insert(alarm.as_str().to_owned(), row);
+        }
+        let text = serde_json::to_string_pretty(&table).unwrap() + "\n";
+        expect_test::expect_file![concat!(env!("CARGO_MANIFEST_DIR"), "/../console/api/alarms.json")].assert_eq(&text);
+    }
 }

@@ -1,5 +1,6 @@
-// The groups of a cluster, and what needs an operator. The advice is that of docs/alarms.md.
+// The groups of a cluster, and what needs an operator.
 
+import alarms from "../../api/alarms.json";
 import type { Schemas } from "../../api/client";
 
 type Cluster = Schemas["Cluster"];
@@ -22,77 +23,8 @@ const leads = ({ role }: Schemas["ClusterGroup"]): boolean => role === "leader";
 /** The lag from which docs/operate.md recommends an alert. */
 export const LAG_MAX = 10_000;
 
-/** A title, and what to do. Backticks enclose commands. */
-const ALARMS: Record<
-  | Schemas["AlarmKind"]
-  | "no-majority"
-  | "no-progress"
-  | "slow-link"
-  | "master-key-missing"
-  | "change-failed"
-  | "change-overdue",
-  [string, string]
-> = {
-  "no-majority": [
-    "No majority",
-    "Restore the nodes or the network. The cluster then continues by itself. If a majority is lost for good, follow Disaster recovery in the manual.",
-  ],
-  "no-progress": ["No progress", "The node serves old data. It catches up by itself once the cause is gone."],
-  "master-key-missing": ["Master key missing", "While this node leads, hooks and some timers wait."],
-  "change-failed": ["Change failed", "A value that nobody has confirmed may be live. The change says why."],
-  "change-overdue": ["Change overdue", "The timer continues by itself once the cause is gone."],
-  "slow-link": ["Slow link", "After a change of the settings, restart the nodes one at a time."],
-  "state-hash-mismatch": [
-    "Nodes have different data",
-    "Keep both data directories and report the bug. Replace the node that differs from all others with `confman cluster replace`.",
-  ],
-  "state-damaged": ["Damaged store", "Restart the node. It repairs itself, or logs what it cannot repair."],
-  "api-keys-differ": [
-    "Nodes accept different keys",
-    "Install the same `[auth]` settings on all nodes, and reload them.",
-  ],
-  "history-differs": [
-    "Nodes have different history settings",
-    "Install the same `[history]` settings, and restart the nodes that had others.",
-  ],
-  "clocks-differ": ["Clocks differ", "Correct the clock of the node, and check its time synchronization."],
-  "not-a-member": [
-    "Not a member",
-    "If the node waits to be added, run the command in its log. If it was removed, stop it.",
-  ],
-};
-
-/** The titles of the warnings whose detail has the next step. */
-const TITLES = new Map([
-  ["disk-full", "Disk full"],
-  ["disk-tight", "Work waits for disk space"],
-  ["erasure-unfinished", "Erasure unfinished"],
-  ["snapshot-failing", "Cannot store a snapshot"],
-  ["replica-failing", "Cannot make a replica"],
-  ["disk-slow", "Slow disk"],
-  ["disk-stuck", "Stuck disk"],
-  ["store-slow", "Slow store"],
-  ["store-stuck", "Stuck store"],
-  ["rolled-back", "Disk rolled back"],
-  ["catching-up", "Catching up"],
-  ["link-unstable", "Unstable link"],
-  ["link-mtu", "Large packets are lost"],
-  ["log-time-ahead", "Log time is ahead"],
-  ["log-time-stopped", "Log time stands still"],
-  ["handover-postponed", "Handover postponed"],
-  ["split-waits", "A split waits"],
-  ["move-waits", "A move waits"],
-  ["address-wrong", "Wrong peer address"],
-  ["hooks-failing", "A hook keeps failing"],
-  ["hooks-paused", "Hooks are paused"],
-  ["certificate-expires", "A certificate expires"],
-  ["log-dropped", "Log lines dropped"],
-  ["descriptors-exhausted", "Too many open files"],
-  ["port-dead", "Clients cannot connect"],
-  ["key-file", "Unusable key file"],
-  ["resolver-failing", "Name resolution fails"],
-  ["issuer-keys-missing", "Keys of an issuer are missing"],
-]);
+/** Backticks in an advice enclose commands. */
+const ALARMS = new Map<string, { title: string; advice?: string }>(Object.entries(alarms));
 
 /** These warnings get their own titles and advice from the nodes, groups and formats. */
 const DERIVED = new Set(["unreachable", "no-leader", "upgrade-unfinished"]);
@@ -118,10 +50,7 @@ export function findingsOf(cluster: Cluster): Finding[] {
   for (const { kind, nodes, detail } of [...(cluster.warnings ?? []), ...cluster.alarms]) {
     if (DERIVED.has(kind)) continue;
     // Later versions may add kinds.
-    const [title, advice] = new Map(Object.entries(ALARMS)).get(kind) ?? [
-      TITLES.get(kind) ?? kind,
-      "See `confman status`.",
-    ];
+    const { title, advice = "See `confman status`." } = ALARMS.get(kind) ?? { title: kind };
     add("danger", nodes.length > 0 ? `${title} (node ${nodes.join(", ")})` : title, detail, advice, kind);
   }
   for (const { node, reachable, groups, unencrypted = [] } of cluster.nodes) {
