@@ -11,8 +11,8 @@ use super::required_stages::RolloutTerms;
 use super::rollout::RolloutSummary;
 use super::veil::is_secret;
 use super::{
-    CHANGE_BYTES_MAX, Change, ChangeRequest, Compare, Edits, Entry, Key, KeyState, Namespace, Parties, Policies, Reach,
-    Record, TxnOp, View, lineage_in,
+    CHANGE_BYTES_MAX, Change, ChangeRequest, Compare, Edits, Entry, Key, KeyState, Namespace, Parties, PendingWrite,
+    Policies, Reach, Record, TxnOp, View, effective_after, lineage_in,
 };
 use crate::base::{Level, LogId, WallTime};
 
@@ -206,11 +206,13 @@ fn inherited<V: View>(view: &V, change: &ChangeRequest, record: &Record) -> Resu
     let ops = BTreeMap::from_iter(change.draft.txn.ops().iter().map(|op| (op.name(), op)));
     let (mut all, mut bytes) = (Vec::new(), 0);
     for (op, base) in change.draft.txn.ops().iter().zip(&change.base) {
-        let ((namespace, key), is_delete) = (op.name(), matches!(op, TxnOp::Delete { .. }));
-        let entry_of = |ancestor: &Namespace| match ops.get(&(ancestor, key)).filter(|_| is_delete) {
-            None => Ok(view.key(ancestor, key)?.and_then(KeyState::live)),
-            Some(TxnOp::Delete { .. }) => Ok(None),
-            Some(TxnOp::Set { content, .. }) => Ok(Some(Entry {
+        let (namespace, key) = op.name();
+        let is_delete = matches!(op, TxnOp::Delete { .. });
+        let stored = |ancestor: &Namespace| Ok(view.key(ancestor, key)?.and_then(KeyState::live));
+        let pending = |ancestor: &Namespace| match ops.get(&(ancestor, key)).filter(|_| is_delete) {
+            None => Ok(PendingWrite::Untouched),
+            Some(TxnOp::Delete { .. }) => Ok(PendingWrite::Delete),
+            Some(TxnOp::Set { content, .. }) => Ok(PendingWrite::Set(Entry {
                 namespace: ancestor.clone(),
                 key: key.clone(),
                 content: content.clone(),
@@ -223,7 +225,7 @@ fn inherited<V: View>(view: &V, change: &ChangeRequest, record: &Record) -> Resu
         };
         let is_wanted = (is_delete || base.is_none()) && bytes <= CHANGE_BYTES_MAX;
         let lineage = if is_wanted { lineage_in(view, from_ref(namespace))? } else { Vec::new() };
-        let found = lineage.iter().skip(1).find_map(|ancestor| entry_of(ancestor).transpose()).transpose()?;
+        let found = effective_after(lineage.iter().skip(1), pending, stored)?;
         bytes += found.as_ref().map_or(0, |entry| entry.content.value.len());
         all.push(found);
     }

@@ -38,6 +38,7 @@ mod objection;
 mod once;
 mod op;
 mod outcome;
+mod overlay;
 mod overrides;
 mod people;
 #[cfg(test)]
@@ -108,6 +109,7 @@ pub use once::{
 };
 pub use op::{CursorKey, Op};
 pub use outcome::{Applied, Outcome};
+pub use overlay::{PendingWrite, effective_after};
 pub use overrides::{Assignment, secret_overrides};
 pub use people::{ClaimValue, ClusterGrant, PrincipalName};
 pub use policy::{

@@ -1,7 +1,9 @@
 //! What applications see before and after a plan.
 
 use std::collections::BTreeSet;
+use std::convert::Infallible;
 
+use confman_core::model::{PendingWrite, effective_after};
 use confman_core::wire::{self, DiffChange, Entry, Labels, PlanStep, PlanValue, ValueType};
 
 use super::{Plan, Step, credentials};
@@ -103,10 +105,13 @@ impl Plan {
     }
 
     pub(super) fn after(&self, namespace: &str, key: &str) -> Option<Seen<'_>> {
-        self.family.lineage(namespace).into_iter().find_map(|source| match self.step(source, key) {
-            Some(step) => self.written(step),
-            None => self.state.own(source, key).map(Seen::of),
-        })
+        let pending = |source| match self.step(source, key) {
+            Some(step) => Ok(PendingWrite::leaving(self.written(step))),
+            None => Ok(PendingWrite::Untouched),
+        };
+        let stored = |source| Ok::<_, Infallible>(self.state.own(source, key).map(Seen::of));
+        let Ok(after) = effective_after(self.family.lineage(namespace), pending, stored);
+        after
     }
 
     /// The entry that a step stores.

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::base::limits::ENTRY_JSON_BYTES;
 use confman_core::base::{LogId, WallTime, sha256};
-use confman_core::model::{Entry, InstanceId, Key, Namespace, TxnOp};
+use confman_core::model::{Entry, InstanceId, Key, Namespace, PendingWrite, TxnOp, effective_after};
 use serde::{Deserialize, Serialize};
 
 use super::memo::Weighted;
@@ -116,9 +116,6 @@ impl Followed {
 
 impl Proposal<'_> {
     /// The keys with a prefix that get another entry. `lineage` has the namespaces to merge, the winning one first.
-    ///
-    /// The change applies to each namespace before the merge. So a child's entry still wins, and a delete uncovers the
-    /// entry of a parent.
     pub fn replacements<E>(
         &self,
         lineage: &[Namespace],
@@ -126,20 +123,20 @@ impl Proposal<'_> {
         published: impl Fn(&Namespace, &Key) -> Result<Option<Entry>, E>,
     ) -> Result<Replacements, E> {
         let inherited = self.ops.iter().filter(|op| lineage.contains(op.name().0));
-        let ops = BTreeMap::from_iter(inherited.map(|op| (op.name(), op)));
-        let proposed = |namespace: &Namespace, key: &Key| {
-            published(namespace, key).map(|before| match ops.get(&(namespace, key)) {
-                None => before,
-                Some(TxnOp::Delete { .. }) => None,
-                Some(TxnOp::Set { content, .. }) => {
-                    let metadata = (self.revision, self.time, self.author);
-                    Some(Entry::written((namespace, key), content, before.as_ref(), metadata))
-                }
-            })
+        let ops: BTreeMap<_, _> = inherited.map(|op| (op.name(), op)).collect();
+        let pending = |namespace: &Namespace, key: &Key| match ops.get(&(namespace, key)) {
+            None => Ok(PendingWrite::Untouched),
+            Some(TxnOp::Delete { .. }) => Ok(PendingWrite::Delete),
+            Some(TxnOp::Set { content, .. }) => {
+                let before = published(namespace, key)?;
+                let metadata = (self.revision, self.time, self.author);
+                Ok(PendingWrite::Set(Entry::written((namespace, key), content, before.as_ref(), metadata)))
+            }
         };
         let mut replacements = Replacements::new();
         for &(_, key) in ops.keys().filter(|(_, key)| key.as_str().starts_with(prefix)) {
-            let after = lineage.iter().find_map(|namespace| proposed(namespace, key).transpose()).transpose()?;
+            let after =
+                effective_after(lineage, |namespace| pending(namespace, key), |namespace| published(namespace, key))?;
             let before = lineage.iter().find_map(|namespace| published(namespace, key).transpose()).transpose()?;
             if after != before {
                 replacements.insert(key.clone(), after);
@@ -166,7 +163,8 @@ impl Offer {
     pub(super) fn has_several_ancestors(&self, namespace: &Namespace) -> bool {
         let published = self.published.iter().flat_map(|layer| layer.selected.values());
         let proposed = self.overlay.iter().flat_map(|overlay| overlay.effects.selected.values().flatten());
-        let mut ancestors = published.chain(proposed).map(|entry| &entry.namespace).filter(|it| *it != namespace);
+        let mut ancestors =
+            published.chain(proposed).map(|entry| &entry.namespace).filter(|source| *source != namespace);
         ancestors.next().is_some_and(|first| ancestors.any(|other| other != first))
     }
 

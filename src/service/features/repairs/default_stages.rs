@@ -34,7 +34,7 @@ pub(crate) struct FindDefaultStages {
 enum Subject {
     Entries(Vec<EntryWrite>),
     /// It needs no stages if it is a repair.
-    WayBack(ExamineWrite),
+    Revert(ExamineWrite),
     /// New parents of this namespace. They cannot be rolled out.
     Parents(Namespace),
 }
@@ -70,18 +70,18 @@ impl Subject {
                 (Step::Create(draft), None) => draft.txn.ops().iter().map(EntryWrite::from).collect(),
                 (Step::Publish(_), Some(Qualifier::NoRollout | Qualifier::NoEvidence)) => {
                     let request = ExamineWrite::Publish { id: review.id.clone(), skips_stages: true };
-                    return Some((review.home.clone(), Subject::WayBack(request)));
+                    return Some((review.home.clone(), Subject::Revert(request)));
                 }
-                (Step::Revert, _) => return Subject::way_back(op),
+                (Step::Revert, _) => return Subject::revert(op),
                 _ => return None,
             },
-            _ => return Subject::way_back(op),
+            _ => return Subject::revert(op),
         };
         Some((entries.first()?.namespace.clone(), Subject::Entries(entries)))
     }
 
-    fn way_back(op: &Op) -> Option<(Namespace, Subject)> {
-        ExamineWrite::of(op).map(|(home, request)| (home.clone(), Subject::WayBack(request)))
+    fn revert(op: &Op) -> Option<(Namespace, Subject)> {
+        ExamineWrite::of(op).map(|(home, request)| (home.clone(), Subject::Revert(request)))
     }
 }
 
@@ -92,7 +92,7 @@ impl Repairs {
             return Ok(());
         }
         let Some((home, subject)) = Subject::of(&write.op) else { return Ok(()) };
-        let may_be_repair = matches!(subject, Subject::WayBack(_));
+        let may_be_repair = matches!(subject, Subject::Revert(_));
         // The client has just learnt of its change request or its revision, perhaps from another node.
         let wanted = Wanted { linearizable: may_be_repair, ..Wanted::default() };
         let Some(stages) = self.find_default_stages(&home, subject, &wanted).await? else { return Ok(()) };
@@ -170,7 +170,7 @@ impl FindDefaultStages {
         }
         let ops = match &self.subject {
             Subject::Entries(entries) => entries.iter().map(without_value).collect(),
-            Subject::WayBack(request) => request.ops(view)?,
+            Subject::Revert(request) => request.ops(view)?,
             Subject::Parents(_) => Vec::new(),
         };
         let state = model_view(view);
@@ -206,7 +206,7 @@ impl FindDefaultStages {
             _ => affected_by(view, &ops, &self.selections)?,
         };
         let examined = match &self.subject {
-            Subject::WayBack(request) if !affected.is_empty() => request.examine(states, Stages::Default(&plans))?,
+            Subject::Revert(request) if !affected.is_empty() => request.examine(states, Stages::Default(&plans))?,
             _ => None,
         };
         Ok(Some(DefaultStages { plans, is_of_written: of_written.is_some(), affected, examined }))

@@ -4,11 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::base::{LogId, LogIndex};
 use confman_core::host::StoreError;
-use confman_core::model::{Entry, Flaw, Key, Namespace, RequiredPlan, RolloutPlan, with_descendants};
+use confman_core::model::{
+    Entry, Flaw, Key, Namespace, PendingWrite, RequiredPlan, RolloutPlan, effective_after, with_descendants,
+};
 use confman_storage::apply::model_view;
 use confman_storage::keys::{Lineage, ReferrerIndex, StateView};
 
-use super::history::WayBack;
+use super::history::Revert;
 use super::request::Stages;
 use crate::rollouts::Guard;
 use crate::routing::references::is_broken;
@@ -23,16 +25,16 @@ pub(super) struct Effects {
 /// One namespace that the operations reach.
 struct Reached<'a> {
     view: &'a StateView,
-    way_back: &'a WayBack<'a>,
+    revert: &'a Revert<'a>,
     lineage: Lineage,
 }
 
 impl Effects {
-    pub fn read(view: &StateView, way_back: &WayBack<'_>, stages: Stages<'_>) -> Result<Effects, StoreError> {
+    pub fn read(view: &StateView, revert: &Revert<'_>, stages: Stages<'_>) -> Result<Effects, StoreError> {
         let state = model_view(view);
         let mut effects = Effects { guards: BTreeMap::new(), flaw: None };
         let mut referrers = ReferrerIndex::default();
-        let written = way_back.steps.keys().map(|(namespace, _)| (*namespace).clone()).collect();
+        let written = revert.steps.keys().map(|(namespace, _)| (*namespace).clone()).collect();
         for namespace in with_descendants(&state, &written)? {
             let guard = match stages {
                 Stages::Required => RolloutPlan::required_in(&state, &namespace)?
@@ -44,12 +46,12 @@ impl Effects {
             };
             let Some(guard) = guard else { continue };
             let Some(lineage) = view.lineage(&namespace, None)? else { continue };
-            let reached = Reached { view, way_back, lineage };
+            let reached = Reached { view, revert, lineage };
             let changed = reached.changed_keys()?;
             if changed.is_empty() {
                 continue;
             }
-            if way_back.flaw.is_none() && effects.flaw.is_none() {
+            if revert.flaw.is_none() && effects.flaw.is_none() {
                 effects.flaw = reached.flaw(&changed, &mut referrers)?;
             }
             effects.guards.insert(namespace, guard);
@@ -62,7 +64,7 @@ impl Reached<'_> {
     /// The keys that get another effective entry, by the oldest revision that is taken back for each.
     fn changed_keys(&self) -> Result<BTreeMap<Option<LogId>, Vec<&Key>>, StoreError> {
         let mut oldest = BTreeMap::<&Key, Option<LogId>>::new();
-        for (&(namespace, key), step) in &self.way_back.steps {
+        for (&(namespace, key), step) in &self.revert.steps {
             if self.lineage.namespaces.contains(namespace) {
                 let known = oldest.entry(key).or_insert(step.takes_back);
                 *known = step.takes_back.min(*known);
@@ -92,7 +94,7 @@ impl Reached<'_> {
             };
             let before = |key: &Key| self.view.read_effective_entry(&then, key);
             // A namespace that is younger than the revision has had no values before it.
-            let existed = created_at.as_ref() <= self.way_back.revisions.get(revision);
+            let existed = created_at.as_ref() <= self.revert.revisions.get(revision);
             for key in keys {
                 let afterwards = self.afterwards(key)?;
                 if existed && !is_same(&before(key)?, &afterwards) {
@@ -138,16 +140,11 @@ impl Reached<'_> {
     }
 
     fn afterwards(&self, key: &Key) -> Result<Option<Entry>, StoreError> {
-        for source in &self.lineage.namespaces {
-            let entry = match self.way_back.steps.get(&(source, key)) {
-                Some(step) => step.entry.clone(),
-                None => self.view.read_entry(source, key)?,
-            };
-            if entry.is_some() {
-                return Ok(entry);
-            }
-        }
-        Ok(None)
+        let pending = |source| match self.revert.steps.get(&(source, key)) {
+            Some(step) => Ok(PendingWrite::leaving(step.entry.clone())),
+            None => Ok(PendingWrite::Untouched),
+        };
+        effective_after(&self.lineage.namespaces, pending, |source| self.view.read_entry(source, key))
     }
 }
 

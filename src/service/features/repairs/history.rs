@@ -19,7 +19,7 @@ limits! {
 }
 
 /// What some operations do to the stored entries.
-pub(super) struct WayBack<'a> {
+pub(super) struct Revert<'a> {
     /// Without the operations that change nothing.
     pub steps: BTreeMap<(&'a Namespace, &'a Key), Step>,
     /// The revisions that they take back, with their times.
@@ -46,10 +46,10 @@ enum Place {
     Unknown(Flaw),
 }
 
-impl<'a> WayBack<'a> {
-    pub fn read(states: &States, ops: &'a [TxnOp]) -> Result<WayBack<'a>, StoreError> {
+impl<'a> Revert<'a> {
+    pub fn read(states: &States, ops: &'a [TxnOp]) -> Result<Revert<'a>, StoreError> {
         let view = &states.own;
-        let mut all = WayBack {
+        let mut all = Revert {
             steps: BTreeMap::new(),
             revisions: BTreeMap::new(),
             flaw: None,

@@ -8,6 +8,9 @@
 //! | `effects` | whether each namespace gets the values that it had |
 //! | `earlier` | reads the secrets that a draft restores |
 //! | `default_stages` | whether a write would skip the default stages that its client asks for |
+//!
+//! The command carries the verdict, and apply checks that no key was written since. A mark for each reverted entry keeps its old
+//! value from returning as a repair.
 
 mod default_stages;
 mod earlier;

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::default_stages::Plans;
 use super::effects::Effects;
-use super::history::WayBack;
+use super::history::Revert;
 use crate::features::recent::States;
 use crate::rollouts::Guard;
 use crate::routing::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
@@ -118,13 +118,13 @@ impl ExamineWrite {
 
     pub(super) fn examine(&self, states: &States, stages: Stages<'_>) -> Result<Option<Examined>, StoreError> {
         let Some(Subject { ops, is_scheduled }) = self.subject(&states.own, stages)? else { return Ok(None) };
-        let way_back = WayBack::read(states, &ops)?;
-        let effects = Effects::read(&states.own, &way_back, stages)?;
+        let revert = Revert::read(states, &ops)?;
+        let effects = Effects::read(&states.own, &revert, stages)?;
         Ok(Some(Examined {
             at: states.own.applied().unwrap_or_default(),
-            flaw: is_scheduled.then_some(Flaw::Scheduled).or(way_back.flaw).or(effects.flaw),
-            has_earlier_values: way_back.has_earlier_values && !is_scheduled,
-            unstaged: way_back.unstaged,
+            flaw: is_scheduled.then_some(Flaw::Scheduled).or(revert.flaw).or(effects.flaw),
+            has_earlier_values: revert.has_earlier_values && !is_scheduled,
+            unstaged: revert.unstaged,
             guards: effects.guards,
         }))
     }
