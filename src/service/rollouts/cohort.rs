@@ -8,7 +8,7 @@ use confman_core::model::{Endings, Fate, Namespace};
 
 use super::canaries::{Canary, RolloutView};
 use super::collected::{CollectedReports, Processes};
-use super::health::{Examined, Examiner, Silence};
+use super::examiner::{Examined, Examiner, Silence};
 use super::refill::{JOB_MAX, SETTLED_AFTER};
 use super::report::InstanceKey;
 use super::turnover::Turnover;
@@ -40,7 +40,8 @@ pub(super) fn examine<'a>(
     }
     for namespace in examiner.attempt.canaries.keys() {
         let cohort = cohorts.entry(namespace).or_default();
-        let canaries = Vec::from_iter(rollout.canaries_of(namespace).map(|it| (collected.processes(&it.key), it)));
+        let canaries: Vec<_> =
+            rollout.canaries_of(namespace).map(|canary| (collected.processes(&canary.key), canary)).collect();
         let mut habit_of_others = cohort.habit_of_others(examiner.rollout());
         // After a deployment, no instance has run for long enough to show the habit of those that it has replaced.
         for (_, left) in canaries.iter().filter(|(_, canary)| canary.record.fate().is_some_and(Fate::is_departure)) {
@@ -49,8 +50,9 @@ pub(super) fn examine<'a>(
         // In a stage of 100 %, only canaries can show a new instance what is usual.
         let number = examiner.attempt.progress.stage.number;
         let records = canaries.iter().map(|(_, canary)| canary.record);
-        let first_choice = records.filter(|it| it.retirement.is_none() && it.added_in != Some(number));
-        habit_of_others.vanished = habit_of_others.vanished.max(median(first_choice.map(|it| it.habit.vanished)));
+        let first_choice = records.filter(|record| record.retirement.is_none() && record.added_in != Some(number));
+        habit_of_others.vanished =
+            habit_of_others.vanished.max(median(first_choice.map(|record| record.habit.vanished)));
         let examiner = Examiner {
             habit_of_others,
             expects_restarts: canaries
@@ -69,7 +71,7 @@ pub(super) fn examine<'a>(
 
 /// The lower one of an even number, and 0 of none.
 fn median(rates: impl Iterator<Item = u32>) -> u32 {
-    let mut all = Vec::from_iter(rates);
+    let mut all: Vec<_> = rates.collect();
     all.sort_unstable();
     all.get(all.len().saturating_sub(1) / 2).copied().unwrap_or_default()
 }
@@ -89,7 +91,7 @@ impl<'a> Cohort<'a> {
     pub fn have_others_died(&self, examiner: &Examiner<'_>) -> bool {
         let rollout_age = examiner.ago(examiner.attempt.started_at);
         let has_died = |processes: &&Processes| {
-            processes.reports().any(|it| it.has_vanished() && it.age <= rollout_age + it.wait())
+            processes.reports().any(|report| report.has_vanished() && report.age <= rollout_age + report.wait())
         };
         let died = self.other_processes().filter(has_died).count();
         died > 0 && 4 * died >= self.others.len()
@@ -98,7 +100,7 @@ impl<'a> Cohort<'a> {
     /// The median, so that one sick host excuses nothing.
     fn habit_of_others(&self, rollout: LogId) -> Endings {
         let present = self.other_processes().filter(|processes| processes.reports().any(|report| report.is_fresh()));
-        let habits = Vec::from_iter(present.map(|processes| Turnover::of(processes).habit(processes, rollout)));
+        let habits: Vec<_> = present.map(|processes| Turnover::of(processes).habit(processes, rollout)).collect();
         let vanished = median(habits.iter().map(|habit| habit.vanished));
         Endings { vanished, restarted: median(habits.iter().map(|habit| habit.restarted)) }
     }
@@ -108,9 +110,11 @@ impl<'a> Cohort<'a> {
         let stage_age = examiner.ago(progress.since);
         let was_exposed = |processes: &Processes| processes.exposed_ago(examiner.rollout()).is_some();
         let vanished = canaries.iter().filter(|(processes, _)| processes.have_vanished() && was_exposed(processes));
-        let mut silent = Vec::from_iter(vanished.map(|(_, canary)| canary.record));
+        let mut silent: Vec<_> = vanished.map(|(_, canary)| canary.record).collect();
         silent.retain(|record| {
-            record.retirement.is_none_or(|it| it.fate.is_departure() && it.stage == progress.stage.number)
+            record
+                .retirement
+                .is_none_or(|retirement| retirement.fate.is_departure() && retirement.stage == progress.stage.number)
         });
         let is_new = |processes: &&Processes| {
             processes.gone_for().is_none() && (SETTLED_AFTER.get()..stage_age).contains(&processes.started_ago())

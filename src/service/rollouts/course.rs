@@ -125,7 +125,8 @@ impl Course {
             }
             (own, _) => own,
         };
-        if let (Some(own), Some(before)) = (course.rejecting, older.course.rejecting.map(|it| it.longer_by(between)))
+        if let (Some(own), Some(before)) =
+            (course.rejecting, older.course.rejecting.map(|period| period.longer_by(between)))
             && before.lasted > own.lasted
         {
             course.rejecting = Some(before);

@@ -60,7 +60,7 @@ pub(super) struct Assessed<'a> {
 
 /// The conditions of all instances, for each namespace.
 pub(super) fn assess<'a>(collected: &'a CollectedReports, targets: &Targets) -> Vec<Vec<Assessed<'a>>> {
-    let all = Vec::from_iter(&collected.instances);
+    let all: Vec<_> = collected.instances.iter().collect();
     let of_namespace = |instances: &[(&'a InstanceKey, &'a Processes)]| {
         let last_start = instances.iter().flat_map(|(_, processes)| processes.running()).map(Report::started_ago).min();
         let assess = |&(key, processes): &(&'a InstanceKey, &'a Processes)| Assessed {
@@ -97,8 +97,9 @@ fn condition<'a>(
 
 /// The process that has failed its requests for the longest time, if at least half of those with requests fail them.
 pub(super) fn failing_requests(processes: &Processes) -> Option<&Report> {
-    let serving = Vec::from_iter(processes.alive().filter(|report| report.details.requests.total() > 0));
-    let failing: Vec<_> = serving.iter().filter_map(|it| Some((it.course.failing_requests()?.lasted, *it))).collect();
+    let serving: Vec<_> = processes.alive().filter(|report| report.details.requests.total() > 0).collect();
+    let failing: Vec<_> =
+        serving.iter().filter_map(|report| Some((report.course.failing_requests()?.lasted, *report))).collect();
     if 2 * failing.len() < serving.len() {
         return None;
     }
@@ -108,7 +109,7 @@ pub(super) fn failing_requests(processes: &Processes) -> Option<&Report> {
 /// The last report that rejects the current published values.
 fn current_rejection<'a>(id: &InstanceId, processes: &'a Processes, targets: &Targets) -> Option<&'a Report> {
     let rejected = targets.judge(id, processes).rejected.filter(|rejected| rejected.rollout.is_none())?;
-    let has_it = |report: &&Report| report.rejected.as_ref().is_some_and(|it| it.tag == rejected.tag);
+    let has_it = |report: &&Report| report.rejected.as_ref().is_some_and(|other| other.tag == rejected.tag);
     processes.reports().filter(has_it).min_by_key(|report| report.age)
 }
 
@@ -134,7 +135,9 @@ fn applied_tag(report: &Report) -> Option<&String> {
 pub(super) fn failures(collected: &CollectedReports, targets: &Targets, now: WallTime) -> Vec<Failure> {
     let mut failures = Vec::new();
     for instances in assess(collected, targets) {
-        let count = |counts: fn(&Condition<'_>) -> bool| instances.iter().filter(|it| counts(&it.condition)).count();
+        let count = |counts: fn(&Condition<'_>) -> bool| {
+            instances.iter().filter(|instance| counts(&instance.condition)).count()
+        };
         let healthy = count(|condition| matches!(condition, Condition::Healthy)) as u64;
         let present = count(|condition| !matches!(condition, Condition::Silent | Condition::Gone)) as u64;
         let neighbours = symptom::Neighbours::of(&instances);
@@ -156,7 +159,9 @@ pub(super) fn failures(collected: &CollectedReports, targets: &Targets, now: Wal
             // It does not run the published values, so its failure says nothing about their writes.
             evidence.is_refuted |= report.needs_restart();
             let rejected = report.rejected.iter().filter(|_| evidence.kind != FailureKind::FailingRequests);
-            let details = rejected.flat_map(|it| it.key.iter().chain([&it.error])).filter(|text| !text.is_empty());
+            let details = rejected
+                .flat_map(|rejection| rejection.key.iter().chain([&rejection.error]))
+                .filter(|text| !text.is_empty());
             failures.push(Failure {
                 failing,
                 healthy,

@@ -152,7 +152,7 @@ impl Rollouts {
     async fn has_evidence(&self, rollout: &RolloutView, collected: &CollectedReports) -> Result<bool, ReadError> {
         // An instance that checks nothing counts here: its owner can give it a check.
         let candidates = self.eligibility(rollout, collected).await?.affected(rollout, collected);
-        let was_unaffected = |it: &Candidate<'_>| rollout.record(it.key).fate() == Some(Fate::Unaffected);
+        let was_unaffected = |candidate: &Candidate<'_>| rollout.record(candidate.key).fate() == Some(Fate::Unaffected);
         // The last attempt may be the reason why no instance reports.
         let has_failed = rollout.canaries().any(|canary| canary.record.fate().is_some_and(Fate::is_failure));
         let is_down =

@@ -5,7 +5,7 @@
 use confman_core::base::limits::limits;
 
 use super::cohort::Cohorts;
-use super::health::{Examined, Examiner};
+use super::examiner::{Examined, Examiner};
 
 limits! {
     /// A stage can do without this share of its canaries, whatever it tolerates.
@@ -46,14 +46,19 @@ impl Churn {
         let progress = &examiner.attempt.progress;
         let stage_age = examiner.ago(progress.since);
         let has_departed = |examined: &&Examined<'_>| {
-            examined.record.retirement.is_some_and(|it| it.fate.is_departure() && it.stage == progress.stage.number)
+            examined
+                .record
+                .retirement
+                .is_some_and(|retirement| retirement.fate.is_departure() && retirement.stage == progress.stage.number)
         };
         let mut churn = Churn::default();
         for cohort in cohorts.values() {
             churn.namespaces += usize::from(!cohort.canaries.is_empty());
             churn.placed += cohort.canaries.iter().filter(|examined| examined.has_place()).count();
             churn.departed += cohort.canaries.iter().filter(has_departed).count();
-            for processes in cohort.other_processes().filter(|it| it.gone_for().is_none_or(|ago| ago <= stage_age)) {
+            for processes in
+                cohort.other_processes().filter(|processes| processes.gone_for().is_none_or(|ago| ago <= stage_age))
+            {
                 churn.others += 1;
                 churn.others_gone += usize::from(processes.gone_for().is_some());
             }

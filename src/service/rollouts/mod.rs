@@ -1,6 +1,45 @@
 //! Running applications and rollouts: what instances report, which entries each one gets, and when a stage passes
 //! (ADR 006). The replicated state of a rollout is in `model/rollout.rs`.
 //!
+//! # The judge
+//!
+//! A bad value must stop itself, and a good one must pass without a person. Both count: a judge that is often wrong gets
+//! switched off.
+//!
+//! An *instance* is a name, under which any number of *processes* report with their polls. A stage picks a share of the
+//! instances as *canaries*, which get the change as an overlay. Twice a second, the leader collects the reports of all
+//! nodes, and makes one `Decision` for each rollout. It asks four questions, in this order:
+//!
+//! 1. **What does each canary prove?** (`examiner`) It is healthy once it has run the change for the time of the stage,
+//!    and has reported after that. A rejection aborts the rollout at once, and a crash on the overlay is a failure. Any
+//!    other end of a process is ambiguous: the value may have killed it, or a deployment. So the first one only starts the
+//!    time of the canary again. Repeated ones are a failure, unless the instance or its neighbours end as often on
+//!    published values, as recycled workers and jobs do (`turnover`, `cohort`).
+//! 2. **Do the canaries fail more requests?** (`windows`) Each is compared with its own past and with the other
+//!    instances, over several windows. So neither a sick host nor an outage of all counts against the change.
+//! 3. **Does the stage still have its share?** (`refill`) A canary that leaves is replaced, and the new one runs for the
+//!    whole time. A value that makes processes leave must not walk through the fleet, so a stage gives it to at most twice
+//!    its share. Among many namespaces, a few may lose their canaries by chance (`losses`).
+//! 4. **Can the stage pass?** (`stage`) Only if enough canaries are healthy, and none of the questions is open. More
+//!    failures than the plan tolerates abort it, and so does its deadline. Silence never passes a stage. After an
+//!    election or the failure of a node, instances need time to report again, so the deadline moves (`timing`).
+//!
+//! Reports are lost with their node, and the leader may change at any time. So each verdict that must last is a record in
+//! the log (`model/canary.rs`), and a new leader begins with those records and fresh reports alone.
+//! `assert_invariants` in `stage` lists what holds for each decision.
+//!
+//! # Polls
+//!
+//! A poll costs the same in a rollout of any size. A replica decodes a rolling change request once (`replica/rolling.rs`),
+//! and a node remembers the canaries of each selection. The polls of a namespace share one wait, and one encoded response.
+//! Polls that need a thread take turns, and leave threads for other requests.
+//!
+//! An application says which values it does not run: its report names the keys that need a restart, and the node guesses
+//! none. Such a canary is not evidence, and its next end is not a failure. A node holds the first poll of a new instance for
+//! a moment, so that the leader can give it the place of that canary before it starts (`takeover`).
+//!
+//! # Files
+//!
 //! These files decide. They do no I/O, and get the time as an argument:
 //!
 //! | file | content |
@@ -18,10 +57,10 @@
 //! | `pick`, `refill` | choose the first canaries of a stage, and the later ones |
 //! | `wave` | which namespaces a stage holds back at first, if it has many |
 //! | `losses` | whether a stage can do without the namespaces whose canaries have left |
-//! | `restarts`, `succession` | which instances need a restart, and which new ones take their places as canaries |
+//! | `restarts`, `takeover` | which instances need a restart, and which new ones take their places as canaries |
 //! | `witness` | whether a canary has run the keys that need a restart |
 //! | `turnover` | how the processes of an instance end and are replaced |
-//! | `health` | what one canary proves |
+//! | `examiner` | what one canary proves |
 //! | `cohort` | the canaries of a namespace, beside its other instances |
 //! | `traffic`, `windows` | count their requests, and judge the failures |
 //! | `tally` | counts the canaries, and words the notice of an abort |
@@ -54,10 +93,10 @@ mod counts;
 mod course;
 mod delivery;
 mod driver;
+mod examiner;
 mod failing;
 mod fleet;
 mod followers;
-mod health;
 mod history;
 mod losses;
 mod memo;
@@ -75,8 +114,8 @@ mod serve;
 mod stage;
 mod status;
 mod store;
-mod succession;
 mod symptom;
+mod takeover;
 mod tally;
 #[cfg(test)]
 mod tests;

@@ -9,13 +9,13 @@ use confman_core::wire::{Instance, InstanceStatus, Outcomes, Rejection, Reportin
 
 use super::canaries::{Canary, Candidate, RolloutView};
 use super::collected::{CollectedReports, Processes};
+use super::examiner::{CanaryHealth, Examined, Examiner};
 use super::failing::failing_requests;
-use super::health::{Examined, Examiner, Health};
 use super::history::Requests;
 use super::report::{End, InstanceKey};
 use super::restarts::first_keys;
 use super::status::{Targets, Verdict};
-use super::succession::has_made_way;
+use super::takeover::has_made_way;
 
 limits! {
     /// More processes with one name are probably not the workers of one host.
@@ -60,17 +60,17 @@ impl Listing<'_> {
             let processes = self.collected.processes(&canary.key);
             let Examined { canary, health, .. } = Examiner::new(attempt, now).examine(canary, processes);
             let verdict = match health {
-                Health::Retired(Fate::Rejected) => Verdict {
+                CanaryHealth::Retired(Fate::Rejected) => Verdict {
                     rejected: processes.rejection_of(attempt.progress.stage.rollout),
                     ..InstanceStatus::Rejected.into()
                 },
-                Health::Away => InstanceStatus::Left.into(),
-                Health::Retired(fate) if fate.is_departure() && processes.running().next().is_none() => {
+                CanaryHealth::Away => InstanceStatus::Left.into(),
+                CanaryHealth::Retired(fate) if fate.is_departure() && processes.running().next().is_none() => {
                     InstanceStatus::Left.into()
                 }
                 _ => self.targets.judge(&canary.key.id, processes),
             };
-            let healthy = rollout.is_rolling.then_some(health == Health::Healthy);
+            let healthy = rollout.is_rolling.then_some(health == CanaryHealth::Healthy);
             let fate = canary.record.fate().map(|fate| fate.as_str().to_owned());
             let replaced = has_made_way(&canary.record);
             let instance = Instance { healthy, fate, replaced, ..show(&canary.key, processes, verdict) };
@@ -105,7 +105,9 @@ fn warnings(rollout: &RolloutView, candidates: &[Candidate<'_>]) -> Vec<String> 
     let mut warnings = Vec::new();
     let Some(plan) = &rollout.plan else { return warnings };
     for (number, stage) in (1..).zip(&plan.stages) {
-        if !stage.labels.is_empty() && !candidates.iter().any(|it| it.processes.have_labels(&stage.labels)) {
+        if !stage.labels.is_empty()
+            && !candidates.iter().any(|candidate| candidate.processes.have_labels(&stage.labels))
+        {
             let labels =
                 stage.labels.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(",");
             warnings.push(format!("the labels {labels} of stage {number} match no instance"));

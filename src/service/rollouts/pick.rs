@@ -61,7 +61,7 @@ pub(super) fn pick(
 ) -> Option<Canaries> {
     let stage = rollout.plan.as_ref()?.stage(id)?;
     let placed = rollout.canaries().filter(|canary| canary.record.fate().is_none_or(Fate::is_failure));
-    let earlier = Vec::from_iter(placed.map(|canary| canary.key));
+    let earlier: Vec<_> = placed.map(|canary| canary.key).collect();
     let mut labels = LabelFilter::new(rollout, id, collected);
     let mut pools = BTreeMap::<&Namespace, Pool<'_>>::new();
     for key in &earlier {

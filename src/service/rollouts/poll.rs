@@ -15,7 +15,7 @@ use super::delivery::{Body, Delivery, Digests, PollError, Unreadable};
 use super::offer::{Audience, Followed, Offer, Position};
 use super::report::{InstanceKey, ProcessKey, Report};
 use super::report_actor::Arrival;
-use super::succession::FIRST_POLL_MAX;
+use super::takeover::FIRST_POLL_MAX;
 use crate::replica::ReadError;
 use crate::routing::{Disclosure, Wanted};
 

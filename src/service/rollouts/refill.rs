@@ -10,10 +10,10 @@ use confman_core::wire::InstanceStatus;
 use super::canaries::Candidate;
 use super::cohort::Cohort;
 use super::collected::Processes;
-use super::health::{Examined, Examiner};
+use super::examiner::{Examined, Examiner};
 use super::losses::Loss;
 use super::report::{InstanceKey, Report};
-use super::succession::{Places, Succession, has_made_way};
+use super::takeover::{Places, Takeover, has_made_way};
 
 limits! {
     /// A new instance is picked after this time. By then it has a past, and a short job has ended.
@@ -31,7 +31,7 @@ pub(super) enum Share<'a> {
     /// The stage can pass with the canaries that it has.
     Filled,
     Add(Vec<&'a InstanceKey>),
-    Succeed(Succession<'a>),
+    Succeed(Takeover<'a>),
     /// Instances are about to become canaries.
     Awaited,
     /// Most canaries have left, nothing has come instead, and the other instances have stayed.
@@ -65,25 +65,28 @@ impl<'a> Refill<'a> {
     pub fn decide(&self, is_shrinking: bool) -> Share<'a> {
         let number = self.examiner.attempt.progress.stage.number;
         let placed = self.canaries().filter(|examined| examined.has_place()).count();
-        let left = self.canaries().filter(|it| self.departure(it).is_some() && self.may_have_fled(it)).count();
+        let left = self
+            .canaries()
+            .filter(|examined| self.departure(examined).is_some() && self.may_have_fled(examined))
+            .count();
         let at_first = self.at_first();
         let mut reserve = self.reserve();
         // A dead canary and its successor are one instance of the fleet.
-        let has_died = |it: &&Examined<'_>| it.has_place() && it.processes.gone_for().is_some();
+        let has_died = |examined: &&Examined<'_>| examined.has_place() && examined.processes.gone_for().is_some();
         let present = placed - self.canaries().filter(has_died).count();
         let share_with = |more: usize| ((present + more) * usize::from(self.stage.percent)).div_ceil(100);
         let share = share_with(reserve.ready.len());
         let coming_share = share_with(reserve.ready.len() + reserve.starting + reserve.absent);
-        let is_unaffected = |it: Retirement| it.fate == Fate::Unaffected && it.stage == number;
-        let first_choice = self.canaries().filter(|it| it.record.added_in != Some(number));
-        let unaffected = first_choice.filter(|it| it.record.retirement.is_some_and(is_unaffected)).count();
+        let is_unaffected = |retirement: Retirement| retirement.fate == Fate::Unaffected && retirement.stage == number;
+        let first_choice = self.canaries().filter(|examined| examined.record.added_in != Some(number));
+        let unaffected = first_choice.filter(|examined| examined.record.retirement.is_some_and(is_unaffected)).count();
         // A value that makes its processes leave must not walk through the fleet.
         let room = (2 * (at_first + unaffected).max(share)).saturating_sub(placed + left);
 
         if self.cohort.expects_restarts {
             let places = Places { count: at_first.max(share).max(1), room };
-            if let Some(succession) = Succession::find(self, places) {
-                return Share::Succeed(succession);
+            if let Some(takeover) = Takeover::find(self, places) {
+                return Share::Succeed(takeover);
             }
         }
         let has_majority = 2 * placed > share;
@@ -118,8 +121,9 @@ impl<'a> Refill<'a> {
 
     /// Describes the namespace after [`Share::Depleted`] or [`Share::Exhausted`].
     pub fn loss(&self, is_exhausted: bool) -> Loss {
-        let has_stayed =
-            |it: &Candidate<'_>| it.processes.running().any(|report| report.started_ago() >= self.stage_age());
+        let has_stayed = |candidate: &Candidate<'_>| {
+            candidate.processes.running().any(|report| report.started_ago() >= self.stage_age())
+        };
         let placed = self.canaries().filter(|examined| examined.has_place()).count();
         Loss {
             places: self.at_first(),
@@ -133,8 +137,8 @@ impl<'a> Refill<'a> {
     /// The number of canaries with which the stage has begun.
     fn at_first(&self) -> usize {
         let number = self.examiner.attempt.progress.stage.number;
-        let was_counted = |it: &&Examined<'_>| it.has_place() || self.departure(it).is_some();
-        self.canaries().filter(was_counted).filter(|it| it.record.added_in != Some(number)).count()
+        let was_counted = |examined: &&Examined<'_>| examined.has_place() || self.departure(examined).is_some();
+        self.canaries().filter(was_counted).filter(|examined| examined.record.added_in != Some(number)).count()
     }
 
     /// Whether instances leave although they never had the overlay: at least one for two canaries.
@@ -172,12 +176,12 @@ impl<'a> Refill<'a> {
         self.cohort
             .canaries
             .iter()
-            .filter(move |it| it.processes.newest().is_none() || it.processes.have_labels(labels))
+            .filter(move |examined| examined.processes.newest().is_none() || examined.processes.have_labels(labels))
     }
 
     fn departure(&self, examined: &Examined<'_>) -> Option<Retirement> {
         let number = self.examiner.attempt.progress.stage.number;
-        examined.record.retirement.filter(|it| it.fate.is_departure() && it.stage == number)
+        examined.record.retirement.filter(|retirement| retirement.fate.is_departure() && retirement.stage == number)
     }
 
     /// Whether the value can be the reason for a departure. It is not if the canary has only waited for a restart.
@@ -206,20 +210,24 @@ impl<'a> Refill<'a> {
         let settled_after = self.settled_after();
         for candidate in self.candidates {
             let processes = candidate.processes;
-            let has_returned = |it: Retirement| {
-                let ago = self.examiner.ago(it.at);
+            let has_returned = |retirement: Retirement| {
+                let ago = self.examiner.ago(retirement.at);
                 // A deployment ends the old instance some time after its successor has started.
-                let is_ending = it.fate == Fate::Replaced && ago < RETURN_MAX.get().min(processes.youngest_age());
-                it.fate.is_departure() && !is_ending && processes.running().any(|report| report.age < ago)
+                let is_ending =
+                    retirement.fate == Fate::Replaced && ago < RETURN_MAX.get().min(processes.youngest_age());
+                retirement.fate.is_departure() && !is_ending && processes.running().any(|report| report.age < ago)
             };
-            let is_free =
-                self.cohort.canary(candidate.key).is_none_or(|it| it.record.retirement.is_some_and(has_returned));
+            let is_free = self
+                .cohort
+                .canary(candidate.key)
+                .is_none_or(|examined| examined.record.retirement.is_some_and(has_returned));
             if !processes.have_labels(&self.stage.labels) || processes.running().next().is_none() {
                 continue;
             }
             if !is_free {
                 // Its successor may be another program, which does not read the key. Then it goes on running.
-                let was_replaced = self.cohort.canary(candidate.key).is_some_and(|it| has_made_way(&it.record));
+                let was_replaced =
+                    self.cohort.canary(candidate.key).is_some_and(|examined| has_made_way(&examined.record));
                 reserve.absent += usize::from(was_replaced && self.stage.percent == 100);
                 continue;
             }
@@ -245,8 +253,9 @@ impl<'a> Refill<'a> {
 
     /// The instances with a new name that have started during the stage, on published values.
     pub fn successors(&self) -> impl Iterator<Item = &'a InstanceKey> {
-        let is_new =
-            |it: &&Candidate<'_>| self.cohort.canary(it.key).is_none() && it.processes.started_ago() < self.stage_age();
+        let is_new = |candidate: &&Candidate<'_>| {
+            self.cohort.canary(candidate.key).is_none() && candidate.processes.started_ago() < self.stage_age()
+        };
         self.reserve().ready.into_iter().filter(is_new).map(|candidate| candidate.key)
     }
 

@@ -217,6 +217,6 @@ fn read_rollout(view: &StateView, id: &str) -> Result<Option<RolloutView>, ReadE
 /// What the policies above one namespace ask of a change of these namespaces.
 fn binding(policies: &Policies, changed: &BTreeSet<Namespace>) -> Option<Binding> {
     let RequiredPlan { prefixes, plan } = RolloutPlan::required_by(policies)?;
-    let has_own_policy = prefixes.iter().any(|prefix| !changed.iter().any(|it| it.is_within(prefix)));
+    let has_own_policy = prefixes.iter().any(|prefix| !changed.iter().any(|namespace| namespace.is_within(prefix)));
     Some(Binding { has_own_policy, min_outcomes: plan.min_outcomes })
 }

@@ -12,12 +12,12 @@ use confman_core::model::{
 use super::canaries::{Binding, Candidate, RolloutView};
 use super::cohort::{self, Cohorts};
 use super::collected::CollectedReports;
-use super::health::{Examined, Examiner};
+use super::examiner::{CanaryHealth, Examined, Examiner};
 use super::losses::Churn;
 use super::pick::{PUNCTUAL_WITHIN, pick};
 use super::refill::{Refill, Share};
 use super::report::InstanceKey;
-use super::succession::{Succession, has_made_way, making_way};
+use super::takeover::{Takeover, has_made_way, making_way};
 use super::tally::{Tally, describe_rejection, describe_requests, last_fate};
 use super::timing::{Deadline, Timing};
 use super::traffic::Traffic;
@@ -142,14 +142,19 @@ impl Tracker {
         let now = progress.since.after(timing.now.since(self.phase.since)).max(timing.agreed.unwrap_or_default());
         let examiner = Examiner { replaces: true, ..Examiner::new(attempt, now) };
         let mut cohorts = cohort::examine(rollout, round.collected, &examiner, timing.node_wait.is_zero());
-        self.go_on(round, &examiner, &mut cohorts).unwrap_or_else(|why| {
+        let decision = self.go_on(round, &examiner, &mut cohorts).unwrap_or_else(|why| {
             for examined in cohorts.values_mut().flat_map(|cohort| &mut cohort.canaries) {
                 if let Some(fate) = last_fate(examined.health) {
                     examiner.retire(examined, fate);
                 }
             }
             Decision::Abort { why, records: changed_records(&cohorts) }
-        })
+        });
+        // In production, a panic would stop each leader in turn, because the next one sees the same reports.
+        if cfg!(debug_assertions) {
+            assert_invariants(round, &cohorts, &decision);
+        }
+        decision
     }
 
     /// The next step, or the reason for an abort.
@@ -314,7 +319,7 @@ impl Phase {
             }
             match refill.decide(self.shrinking.contains(namespace)) {
                 Share::Filled => {}
-                Share::Succeed(Succession { starting, replaced }) => {
+                Share::Succeed(Takeover { starting, replaced }) => {
                     vacancies.is_awaited = true;
                     let starting = &starting[..starting.len().min(room)];
                     room -= starting.len();
@@ -330,7 +335,8 @@ impl Phase {
                 Share::Add(keys) if may_pick => {
                     vacancies.is_awaited = true;
                     for key in keys.into_iter().take(room) {
-                        let record = self.record_of_added(cohort.canary(key).map(|it| it.record), examiner.now);
+                        let record =
+                            self.record_of_added(cohort.canary(key).map(|examined| examined.record), examiner.now);
                         vacancies.add(key, record);
                         room -= 1;
                     }
@@ -349,7 +355,7 @@ impl Phase {
     /// The record of a new canary, or of one that had left.
     fn record_of_added(&self, before: Option<CanaryRecord>, now: WallTime) -> CanaryRecord {
         let mut record = before.unwrap_or(CanaryRecord { added_in: Some(self.number), ..CanaryRecord::default() });
-        record.setbacks.restarted += u32::from(before.is_some_and(|it| !has_made_way(&it)));
+        record.setbacks.restarted += u32::from(before.is_some_and(|earlier| !has_made_way(&earlier)));
         CanaryRecord { since: Some(now), running_since: None, retirement: None, ..record }
     }
 
@@ -393,9 +399,9 @@ impl Phase {
     /// The records that are due. A canary whose time begins now moves the deadline.
     fn revise(&mut self, round: &Round<'_>, cohorts: &Cohorts<'_>, added: CanaryRecords) -> Option<CanaryRecords> {
         let mut canaries = cohorts.values().flat_map(|cohort| &cohort.canaries);
-        let has_news = |it: &Examined<'_>| {
-            let now = it.record;
-            let logged = it.canary.record;
+        let has_news = |examined: &Examined<'_>| {
+            let now = examined.record;
+            let logged = examined.canary.record;
             now.since != logged.since || now.fate() != logged.fate() || now.past != logged.past
         };
         let is_urgent = !added.is_empty() || canaries.any(has_news);
@@ -415,17 +421,51 @@ impl Phase {
     }
 }
 
+/// What holds for each decision, whatever the reports say. The tests and the simulator check it in each round.
+fn assert_invariants(Round { rollout, attempt, timing, .. }: &Round<'_>, cohorts: &Cohorts<'_>, decision: &Decision) {
+    let progress = &attempt.progress;
+    let canaries = || cohorts.values().flat_map(|cohort| &cohort.canaries);
+    let has_failed = |record: &CanaryRecord| record.fate().is_some_and(Fate::is_failure);
+    for examined in canaries().filter(|examined| has_failed(&examined.canary.record)) {
+        assert!(has_failed(&examined.record), "a failure is never taken back");
+    }
+    if matches!(decision, Decision::Abort { .. }) {
+        return;
+    }
+    let has_rejected = |examined: &Examined<'_>| examined.processes.rejection_of(progress.stage.rollout).is_some();
+    assert!(!canaries().any(has_rejected), "a rejection aborts at once");
+    assert!(!rollout.is_stale, "a concurrent write aborts at once");
+    assert!(timing.agreed.is_some() || *decision == Decision::Wait, "one clock alone decides nothing");
+    match decision {
+        Decision::Pass { .. } | Decision::Widen { .. } => {
+            assert!(progress.is_picked, "a stage passes only with canaries");
+            assert!(canaries().any(|examined| examined.health == CanaryHealth::Healthy), "silence passes no stage");
+            assert!(timing.leader_wait.is_zero(), "a new leader first waits for the reports");
+        }
+        Decision::Amend { deadline, .. } | Decision::Revise { deadline, .. } => {
+            assert!(*deadline >= progress.deadline, "a deadline only moves later");
+        }
+        Decision::Pick { .. } => assert!(!progress.is_picked, "a stage picks its first canaries once"),
+        Decision::Wait | Decision::Abort { .. } => {}
+    }
+}
+
 /// One death can be chance. If nearly all canaries of a namespace have had one, and the other instances have not, they
 /// have failed. Returns whether any has.
 fn retire_if_all_died(cohorts: &mut Cohorts<'_>, examiner: &Examiner<'_>) -> bool {
-    let has_died =
-        |it: &Examined<'_>| it.has_place() && it.record.setbacks.vanished > 0 && it.record.habit.vanished == 0;
+    let has_died = |examined: &Examined<'_>| {
+        examined.has_place() && examined.record.setbacks.vanished > 0 && examined.record.habit.vanished == 0
+    };
     let mut has_retired = false;
     for cohort in cohorts.values_mut() {
         let placed = cohort.canaries.iter().filter(|examined| examined.has_place()).count();
         let died = cohort.canaries.iter().filter(|examined| has_died(examined)).count();
         if died > 1 && 4 * died >= 3 * placed && !cohort.have_others_died(examiner) {
-            cohort.canaries.iter_mut().filter(|it| has_died(it)).for_each(|it| examiner.retire(it, Fate::Vanished));
+            cohort
+                .canaries
+                .iter_mut()
+                .filter(|examined| has_died(examined))
+                .for_each(|examined| examiner.retire(examined, Fate::Vanished));
             has_retired = true;
         }
     }

@@ -53,7 +53,8 @@ impl Targets {
     /// Judges one of the collected instances.
     pub fn judge<'p>(&self, id: &InstanceId, processes: &'p Processes) -> Verdict<'p> {
         let judge_process = |report: &'p Report| self.by_selection[&report.followed].judge(id, report);
-        let worst_alive = processes.alive().map(judge_process).max_by_key(|it| (it.status, !it.needs_only_restart));
+        let worst_alive =
+            processes.alive().map(judge_process).max_by_key(|verdict| (verdict.status, !verdict.needs_only_restart));
         match worst_alive {
             // The successor of a crashed process has shown that the values work.
             Some(verdict) if verdict.status == InstanceStatus::Current => verdict,

@@ -133,7 +133,7 @@ impl Evidence {
 
 /// The first of the processes that have failed one after the other, and the one that has worked before them.
 fn series<'a>(processes: &'a Processes, last: &'a Report) -> (&'a Report, Option<&'a Report>) {
-    let mut earlier = Vec::from_iter(processes.reports().filter(|report| report.age > last.age));
+    let mut earlier: Vec<_> = processes.reports().filter(|report| report.age > last.age).collect();
     earlier.sort_by_key(|report| report.age);
     let mut first = last;
     for report in earlier {

@@ -8,7 +8,7 @@ use confman_core::model::Fate;
 
 use super::canaries::RolloutView;
 use super::cohort::{Cohort, Cohorts};
-use super::health::Health;
+use super::examiner::CanaryHealth;
 use super::report::InstanceKey;
 use super::windows::Sample;
 
@@ -47,15 +47,15 @@ impl Tally {
 
     fn add(&mut self, cohort: &Cohort<'_>) {
         let placed = cohort.canaries.iter().filter(|examined| examined.has_place()).count();
-        let healthy = cohort.canaries.iter().filter(|examined| examined.health == Health::Healthy).count();
+        let healthy = cohort.canaries.iter().filter(|examined| examined.health == CanaryHealth::Healthy).count();
         self.all += cohort.canaries.len();
         self.placed += placed;
         self.healthy += healthy;
         self.lacks_namespace |= placed > 0 && healthy == 0 && !is_leaving(cohort);
         for examined in &cohort.canaries {
             self.away += usize::from(examined.is_away());
-            self.needing_restart += usize::from(examined.health == Health::NeedsRestart);
-            self.restarting += usize::from(examined.health == Health::Restarting);
+            self.needing_restart += usize::from(examined.health == CanaryHealth::NeedsRestart);
+            self.restarting += usize::from(examined.health == CanaryHealth::Restarting);
             self.failed += usize::from(examined.record.fate().is_some_and(Fate::is_failure));
             if let Some(fate) = last_fate(examined.health) {
                 *self.fates.entry(fate).or_default() += 1;
@@ -117,16 +117,16 @@ impl Tally {
 /// Whether the only canary of a namespace has just said goodbye. Among many namespaces, that is always true of some.
 fn is_leaving(cohort: &Cohort<'_>) -> bool {
     let mut placed = cohort.canaries.iter().filter(|examined| examined.has_place());
-    placed.next().is_some_and(|only| only.health == Health::Away) && placed.next().is_none()
+    placed.next().is_some_and(|only| only.health == CanaryHealth::Away) && placed.next().is_none()
 }
 
 /// The fate of a canary if its rollout ends now.
-pub(super) fn last_fate(health: Health) -> Option<Fate> {
+pub(super) fn last_fate(health: CanaryHealth) -> Option<Fate> {
     match health {
-        Health::Healthy | Health::Unproven | Health::NeedsRestart => None,
-        Health::Silent => Some(Fate::Vanished),
-        Health::Away | Health::Restarting => Some(Fate::Left),
-        Health::Retired(fate) => Some(fate),
+        CanaryHealth::Healthy | CanaryHealth::Unproven | CanaryHealth::NeedsRestart => None,
+        CanaryHealth::Silent => Some(Fate::Vanished),
+        CanaryHealth::Away | CanaryHealth::Restarting => Some(Fate::Left),
+        CanaryHealth::Retired(fate) => Some(fate),
     }
 }
 

@@ -9,7 +9,7 @@ use confman_core::model::InstanceId;
 
 use super::cohort::Cohort;
 use super::collected::Processes;
-use super::health::Examiner;
+use super::examiner::Examiner;
 use super::history::Requests;
 use super::report::Report;
 use super::store::KEPT_FOR;
@@ -44,7 +44,8 @@ impl Traffic {
             examiner.attempt.plan.stage(examiner.attempt.progress.stage).is_some_and(|stage| stage.percent == 100);
         let stage_age = examiner.ago(examiner.attempt.progress.since);
         let is_control = |processes: &Processes| !is_for_all || processes.started_ago() >= stage_age;
-        let running = cohort.other_processes().filter(|it| it.running().next().is_some() && is_control(it));
+        let running =
+            cohort.other_processes().filter(|processes| processes.running().next().is_some() && is_control(processes));
         let mut usual = windows::typical(running.map(Processes::past));
         if usual.total() == 0 {
             usual = windows::typical(cohort.canaries.iter().map(|examined| examined.processes.past()));

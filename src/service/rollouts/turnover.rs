@@ -43,7 +43,7 @@ impl<'a> Turnover<'a> {
     pub fn of(processes: &'a Processes) -> Turnover<'a> {
         let mut turnover = Turnover::default();
         if processes.reports().nth(1).is_some() {
-            let mut named = Vec::from_iter(processes.named());
+            let mut named: Vec<_> = processes.named().collect();
             named.sort_by_key(|(_, report)| Reverse(report.started_ago()));
             turnover.find_vanished(&named.iter().map(|(_, report)| *report).collect::<Vec<_>>());
             turnover.find_restarted(&named);
@@ -54,7 +54,8 @@ impl<'a> Turnover<'a> {
     fn find_vanished(&mut self, by_start: &[&'a Report]) {
         let mut overdue: Vec<_> = by_start.iter().copied().filter(|report| report.is_overdue()).collect();
         overdue.sort_by_key(|report| Reverse(report.age));
-        let goodbyes: BTreeSet<_> = by_start.iter().filter(|it| it.is_goodbye()).map(|it| it.age).collect();
+        let goodbyes: BTreeSet<_> =
+            by_start.iter().filter(|report| report.is_goodbye()).map(|report| report.age).collect();
         for last in overdue {
             // The successor of a recycled worker may have started during the last poll of a process that died with it.
             let just_before = last.started_ago()..last.started_ago().saturating_add(HANDOVER_MAX.get());
@@ -62,7 +63,8 @@ impl<'a> Turnover<'a> {
             let margin = if follows_goodbye { last.wait() } else { Duration::ZERO };
             let started_ago = last.started_ago().saturating_add(margin);
             // A worker of the same generation still counts if it is the first one that had the overlay.
-            let ran_beside = |it: &Ending<'_>| started_ago >= it.last.age && last.overlay() == it.last.overlay();
+            let ran_beside =
+                |ending: &Ending<'_>| started_ago >= ending.last.age && last.overlay() == ending.last.overlay();
             let Some(successor) = by_start.get(by_start.partition_point(|report| report.started_ago() >= last.age))
             else {
                 continue;
@@ -115,9 +117,11 @@ impl<'a> Turnover<'a> {
         let until = processes.exposed_ago(rollout).unwrap_or_default();
         let per_day = |endings: &[Ending<'_>]| {
             // What the overlay of an earlier attempt has caused must not excuse this one.
-            let earlier_attempt = endings.iter().rfind(|it| it.last.overlay().is_some_and(|other| other != rollout));
+            let earlier_attempt =
+                endings.iter().rfind(|ending| ending.last.overlay().is_some_and(|other| other != rollout));
             let from = earlier_attempt.map_or(processes.started_ago().min(KEPT_FOR.get()), |ending| ending.last.age);
-            let count = endings.iter().filter(|it| it.last.overlay().is_none() && it.last.age <= from).count();
+            let count =
+                endings.iter().filter(|ending| ending.last.overlay().is_none() && ending.last.age <= from).count();
             let seconds = from.saturating_sub(until).as_secs_f64().max(1.0);
             if count < 2 { 0 } else { (count as f64 * SECONDS_PER_DAY / seconds) as u32 }
         };

@@ -59,7 +59,7 @@ impl Wave {
         candidates: &[Candidate<'_>],
         collected: &CollectedReports,
     ) -> Wave {
-        let mut all = Vec::from_iter(members(rollout, id, candidates, collected));
+        let mut all: Vec<_> = members(rollout, id, candidates, collected).into_iter().collect();
         let Some(plan) = rollout.plan.as_ref().filter(|_| all.len() > NAMESPACES_MIN.get()) else {
             return Wave::default();
         };

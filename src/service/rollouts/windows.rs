@@ -95,7 +95,7 @@ pub(super) fn past(own: Requests, of_others: Requests) -> Option<PastFailures> {
 
 /// The sum for some instances. The worst of three or more is left out, so that a sick one hides nothing.
 pub(super) fn typical(instances: impl Iterator<Item = Requests>) -> Requests {
-    let all = Vec::from_iter(instances.filter(|requests| requests.total() > 0));
+    let all: Vec<_> = instances.filter(|requests| requests.total() > 0).collect();
     let sum: Requests = all.iter().copied().sum();
     let excess = |requests: &Requests| requests.failed as f64 - sum.rate() * requests.total() as f64;
     match all.iter().max_by(|a, b| excess(a).total_cmp(&excess(b))) {

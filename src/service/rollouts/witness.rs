@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman_core::model::{InstanceId, Namespace};
 
 use super::cohort::Cohorts;
-use super::health::{Examined, Examiner, Health};
-use super::succession::has_made_way;
+use super::examiner::{CanaryHealth, Examined, Examiner};
+use super::takeover::has_made_way;
 
 /// What a leader has seen of the restarts of one attempt. Its successor learns it again from the reports and records.
 #[derive(Default)]
@@ -22,7 +22,7 @@ impl Witness {
     pub fn observe(&mut self, cohorts: &Cohorts<'_>, examiner: &Examiner<'_>) {
         let has_waited = |examined: &&Examined<'_>| {
             has_made_way(&examined.record)
-                || examined.processes.reports().any(|it| it.awaits_restart(examiner.rollout()))
+                || examined.processes.reports().any(|report| report.awaits_restart(examiner.rollout()))
         };
         let rollout_age = examiner.ago(examiner.attempt.started_at);
         for (namespace, cohort) in cohorts {
@@ -34,9 +34,13 @@ impl Witness {
             }
             let Some(waiters) = self.waiters.get(*namespace) else { continue };
             // A deployment gives the restarted instance a new name.
-            let has_restarted =
-                |it: &Examined<'_>| waiters.contains(&it.canary.key.id) || it.processes.started_ago() < rollout_age;
-            self.is_found = cohort.canaries.iter().any(|it| it.health == Health::Healthy && has_restarted(it));
+            let has_restarted = |examined: &Examined<'_>| {
+                waiters.contains(&examined.canary.key.id) || examined.processes.started_ago() < rollout_age
+            };
+            self.is_found = cohort
+                .canaries
+                .iter()
+                .any(|examined| examined.health == CanaryHealth::Healthy && has_restarted(examined));
         }
     }
 

@@ -4,10 +4,10 @@ use confman_core::model::{CanaryRecord, Fate};
 
 use super::*;
 use crate::rollouts::canaries::Canary;
-use crate::rollouts::health::{Examiner, Health};
+use crate::rollouts::examiner::{CanaryHealth, Examiner};
 
 /// The health of a canary ten seconds after the bake.
-fn health(left_at: Option<u64>, reports: &[Report]) -> Health {
+fn health(left_at: Option<u64>, reports: &[Report]) -> CanaryHealth {
     let canary = Canary { key: instance(0), left_at: left_at.map(wall), record: CanaryRecord::default() };
     let attempt = rolling(1, 5).attempt.expect("it rolls");
     Examiner::new(&attempt, wall(BAKE + 10)).examine(canary, &processes(reports)).health
@@ -17,16 +17,16 @@ fn health(left_at: Option<u64>, reports: &[Report]) -> Health {
 fn a_canary_is_healthy_if_a_live_process_reports_a_whole_bake_of_this_stage() {
     let rejection = rejecting(Some(first_stage().rollout), "pool");
     for (reports, expected) in [
-        (vec![], Health::Silent),
-        (vec![aged(10, running(BAKE))], Health::Healthy),
-        (vec![aged(11, running(10 * BAKE))], Health::Unproven),
-        (vec![running(BAKE - 1)], Health::Unproven),
-        (vec![on_version("published")], Health::Unproven),
-        (vec![ended(End::Crash), running(BAKE)], Health::Retired(Fate::Crashed)),
-        (vec![ended(End::Goodbye)], Health::Away),
-        (vec![ended(End::Goodbye), running(BAKE)], Health::Healthy),
-        (vec![running(BAKE), aged(50, rejection.clone())], Health::Retired(Fate::Rejected)),
-        (vec![Report { end: Some(End::Goodbye), ..rejection }], Health::Retired(Fate::Rejected)),
+        (vec![], CanaryHealth::Silent),
+        (vec![aged(10, running(BAKE))], CanaryHealth::Healthy),
+        (vec![aged(11, running(10 * BAKE))], CanaryHealth::Unproven),
+        (vec![running(BAKE - 1)], CanaryHealth::Unproven),
+        (vec![on_version("published")], CanaryHealth::Unproven),
+        (vec![ended(End::Crash), running(BAKE)], CanaryHealth::Retired(Fate::Crashed)),
+        (vec![ended(End::Goodbye)], CanaryHealth::Away),
+        (vec![ended(End::Goodbye), running(BAKE)], CanaryHealth::Healthy),
+        (vec![running(BAKE), aged(50, rejection.clone())], CanaryHealth::Retired(Fate::Rejected)),
+        (vec![Report { end: Some(End::Goodbye), ..rejection }], CanaryHealth::Retired(Fate::Rejected)),
     ] {
         assert_eq!(health(None, &reports), expected, "{reports:?}");
     }
@@ -34,9 +34,9 @@ fn a_canary_is_healthy_if_a_live_process_reports_a_whole_bake_of_this_stage() {
 
 #[test]
 fn only_a_later_report_takes_back_a_recorded_goodbye() {
-    assert_eq!(health(Some(BAKE + 5), &[]), Health::Away);
-    assert_eq!(health(Some(BAKE + 5), &[aged(6, running(BAKE))]), Health::Away);
-    assert_eq!(health(Some(BAKE + 5), &[aged(5, running(BAKE))]), Health::Healthy);
+    assert_eq!(health(Some(BAKE + 5), &[]), CanaryHealth::Away);
+    assert_eq!(health(Some(BAKE + 5), &[aged(6, running(BAKE))]), CanaryHealth::Away);
+    assert_eq!(health(Some(BAKE + 5), &[aged(5, running(BAKE))]), CanaryHealth::Healthy);
 }
 
 #[test]

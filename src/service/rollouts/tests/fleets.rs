@@ -19,7 +19,7 @@ fn a_steady_fleet_passes_on_time_without_log_entries() {
 fn a_crash_of_a_worker_aborts_at_once_also_in_a_stage_without_a_time() {
     let mut world = World::new(2, 50).with_parents();
     world.attempt().plan.stages[0].bake = None;
-    let end = world.run(|world| world.end(Some(End::Crash), Some(1), |it| it.exposure == Some(3)));
+    let end = world.run(|world| world.end(Some(End::Crash), Some(1), |process| process.exposure == Some(3)));
     assert_eq!((&*end, world.time), ("1 of 1 canaries failed (1 crashed)", START + 3));
 }
 
@@ -29,9 +29,11 @@ fn a_tolerated_failure_gets_the_published_values_and_no_replacement() {
         let mut world = World::new(8, 50);
         world.attempt().plan.tolerate_percent = 25;
         let end = world.run(|world| match fate {
-            Fate::FailedRequests => world.serve(|it| if it.host == 0 && it.exposure.is_some() { 20 } else { 0 }),
-            _ => world.end((fate == Fate::Crashed).then_some(End::Crash), Some(1), |it| {
-                it.host == 0 && it.exposure == Some(3)
+            Fate::FailedRequests => {
+                world.serve(|process| if process.host == 0 && process.exposure.is_some() { 20 } else { 0 })
+            }
+            _ => world.end((fate == Fate::Crashed).then_some(End::Crash), Some(1), |process| {
+                process.host == 0 && process.exposure == Some(3)
             }),
         });
         assert_eq!((&*end, world.fate(0), world.reached.len()), ("pass", Some(fate), 4));
@@ -43,7 +45,7 @@ fn a_value_on_which_all_canaries_die_once_is_aborted() {
     let after_deaths = |dies: fn(usize) -> bool| {
         World::new(8, 50).run(|world| {
             let is_due = world.time == START + 5;
-            world.end(None, Some(1), |it| is_due && dies(it.host));
+            world.end(None, Some(1), |process| is_due && dies(process.host));
         })
     };
     assert_eq!(after_deaths(|host| host < 4), "nearly all canaries have died once, without a report (4 vanished)");
@@ -55,7 +57,7 @@ fn a_value_on_which_all_canaries_die_once_is_aborted() {
 fn processes_that_keep_vanishing_fail_their_canary() {
     for life in [1, 7, 30, BAKE - 1] {
         for mut world in [World::new(2, 50), World::new(2, 50).with_parents()] {
-            let end = world.run(|world| world.end(None, Some(1), |it| it.exposure == Some(life)));
+            let end = world.run(|world| world.end(None, Some(1), |process| process.exposure == Some(life)));
             assert_eq!(end, "1 of 1 canaries failed (1 vanished)", "{life} s");
             assert!(world.time <= START + 2 * life + 20, "{life} s: {}", world.time);
         }
@@ -64,7 +66,8 @@ fn processes_that_keep_vanishing_fail_their_canary() {
 
 #[test]
 fn a_parent_does_not_vouch_for_a_worker_that_stays_dead() {
-    let end = World::new(2, 50).with_parents().run(|world| world.end(None, None, |it| it.exposure == Some(9)));
+    let end =
+        World::new(2, 50).with_parents().run(|world| world.end(None, None, |process| process.exposure == Some(9)));
     assert_eq!(end, "0 of 1 canaries were healthy at the deadline (1 vanished)");
 }
 
@@ -73,7 +76,7 @@ fn after_one_restart_the_time_begins_again() {
     for end in [None, GOODBYE] {
         for pause in [1, 20] {
             let mut world = World::new(2, 100);
-            let ends = |it: &Process| it.age == START + 50 && (end.is_some() || it.host == 0);
+            let ends = |process: &Process| process.age == START + 50 && (end.is_some() || process.host == 0);
             assert_eq!(world.run(|world| world.end(end, Some(pause), ends)), "pass");
             assert!(world.time >= START + 50 + pause + BAKE, "{end:?} {pause}: {}", world.time);
         }
@@ -85,7 +88,9 @@ fn a_value_that_makes_canaries_restart_fails() {
     for pause in [0, 2, 12, 25] {
         for percent in [25, 100] {
             let mut world = World::new(4, percent);
-            let end = world.run(|world| world.end(GOODBYE, Some(pause), |it| it.host == 0 && it.exposure == Some(20)));
+            let end = world.run(|world| {
+                world.end(GOODBYE, Some(pause), |process| process.host == 0 && process.exposure == Some(20))
+            });
             assert!(end.ends_with("(1 left and restarted repeatedly)"), "{pause} s, {percent}%: {end}");
         }
     }
@@ -94,9 +99,10 @@ fn a_value_that_makes_canaries_restart_fails() {
 #[test]
 fn a_value_that_makes_instances_leave_reaches_twice_the_share() {
     let mut world = World::new(20, 10);
-    let end = world.run(|world| world.end(GOODBYE, None, |it| it.exposure == Some(3)));
+    let end = world.run(|world| world.end(GOODBYE, None, |process| process.exposure == Some(3)));
     assert_eq!(end, "the canaries left, and so did their replacements (4 left)");
-    let end = World::new(4, 100).run(|world| world.end(GOODBYE, None, |it| it.host > 0 && it.exposure == Some(3)));
+    let end = World::new(4, 100)
+        .run(|world| world.end(GOODBYE, None, |process| process.host > 0 && process.exposure == Some(3)));
     assert_eq!(end, "1 of 4 canaries were healthy at the deadline (3 left)");
 }
 
@@ -105,7 +111,11 @@ fn recycled_workers_keep_the_time_of_their_canary() {
     for end in [None, GOODBYE] {
         for life in [2, 8, 25] {
             for mut world in [World::new(2, 100), World::new(2, 100).with_parents()] {
-                assert_eq!(world.run(|world| world.end(end, Some(1), |it| it.age == life)), "pass", "{end:?} {life}");
+                assert_eq!(
+                    world.run(|world| world.end(end, Some(1), |process| process.age == life)),
+                    "pass",
+                    "{end:?} {life}"
+                );
                 assert!(world.time <= START + BAKE + 20, "{end:?} {life}: {}", world.time);
             }
         }
@@ -118,7 +128,7 @@ fn that_time_outlasts_the_reports_and_the_leader() {
     world.attempt().plan.stages[0].bake = Some(seconds(1500));
     world.attempt().progress.deadline = Some(wall(START + 1530));
     let end = world.run(|world| {
-        world.end(None, Some(1), |it| it.age == 20);
+        world.end(None, Some(1), |process| process.age == 20);
         world.tracker = if world.time == 1200 { Tracker::default() } else { std::mem::take(&mut world.tracker) };
     });
     assert_eq!(end, "pass");
@@ -128,7 +138,7 @@ fn that_time_outlasts_the_reports_and_the_leader() {
 #[test]
 fn a_habit_does_not_excuse_many_more_deaths() {
     let mut world = World::new(2, 50).with_parents();
-    let end = world.run(|world| world.end(None, Some(1), |it| it.age == 25 || it.exposure == Some(1)));
+    let end = world.run(|world| world.end(None, Some(1), |process| process.age == 25 || process.exposure == Some(1)));
     assert_eq!(end, "1 of 1 canaries failed (1 vanished)");
 }
 
@@ -140,7 +150,7 @@ fn a_deployment_replaces_the_canaries() {
             let result = world.run(|world| {
                 for host in 0..6 {
                     let turn = START + 10 + host as u64 * interval;
-                    world.end(end, None, |it| it.host == host && it.age == turn);
+                    world.end(end, None, |process| process.host == host && process.age == turn);
                     if world.time == turn + 3 {
                         world.start(10 + host);
                     }
@@ -156,7 +166,7 @@ fn a_value_that_kills_instances_fails_although_others_start_instead() {
     for percent in [25, 100] {
         let mut world = World::new(4, percent);
         let end = world.run(|world| {
-            world.end(None, None, |it| it.exposure == Some(3));
+            world.end(None, None, |process| process.exposure == Some(3));
             if world.processes.len() < 4 {
                 world.start(10 + world.time as usize);
             }
@@ -169,7 +179,7 @@ fn a_value_that_kills_instances_fails_although_others_start_instead() {
 fn a_fleet_may_shrink() {
     for (hosts, percent, gone) in [(2, 100, 1), (4, 50, 1), (4, 50, 2), (20, 50, 16)] {
         let end = World::new(hosts, percent)
-            .run(|world| world.end(GOODBYE, None, |it| it.host < gone && it.age == START + 9));
+            .run(|world| world.end(GOODBYE, None, |process| process.host < gone && process.age == START + 9));
         assert_eq!(end, "pass", "{gone} of {hosts}, {percent}%");
     }
 }
@@ -179,8 +189,8 @@ fn short_jobs_do_not_use_up_the_replacements() {
     for percent in [5, 100] {
         for life in [3, 15] {
             let end = World::new(4, percent).run(|world| {
-                world.end(GOODBYE, None, |it| {
-                    (it.host == 0 && it.exposure == Some(2)) || (it.host > 9 && it.age == life)
+                world.end(GOODBYE, None, |process| {
+                    (process.host == 0 && process.exposure == Some(2)) || (process.host > 9 && process.age == life)
                 });
                 if world.time % 4 == 0 {
                     world.start(10 + world.time as usize);
@@ -197,8 +207,8 @@ fn a_full_stage_waits_for_instances_that_are_restarting() {
     world.attempt().plan.stages[0].bake = Some(seconds(2));
     world.start(1);
     let end = world.run(|world| {
-        world.end(GOODBYE, Some(25), |it| it.host == 1 && it.age == START - 2);
-        world.end(Some(End::Crash), None, |it| it.host == 1 && it.exposure.is_some());
+        world.end(GOODBYE, Some(25), |process| process.host == 1 && process.age == START - 2);
+        world.end(Some(End::Crash), None, |process| process.host == 1 && process.exposure.is_some());
     });
     assert_eq!(end, "1 of 2 canaries failed (1 crashed)");
 }
@@ -208,8 +218,9 @@ fn an_unaffected_instance_is_no_evidence() {
     for (affected, expected) in [(7, "1 of 1 canaries failed (1 crashed"), (8, "the change makes no difference")] {
         let mut world = World::new(8, 10);
         world.processes.iter_mut().for_each(|process| process.details.is_unaffected = process.host != affected);
-        let end =
-            world.run(|world| world.end(Some(End::Crash), None, |it| it.host == affected && it.exposure.is_some()));
+        let end = world.run(|world| {
+            world.end(Some(End::Crash), None, |process| process.host == affected && process.exposure.is_some())
+        });
         assert!(end.starts_with(expected), "{end}");
     }
 }
@@ -219,7 +230,7 @@ fn failed_requests_abort_with_their_numbers_also_in_a_short_stage() {
     for percent in [25, 100] {
         let mut world = World::new(4, percent);
         world.attempt().plan.stages[0].bake = Some(seconds(3));
-        let end = world.run(|world| world.serve(|it| if it.exposure.is_some() { 6 } else { 0 }));
+        let end = world.run(|world| world.serve(|process| if process.exposure.is_some() { 6 } else { 0 }));
         assert!(end.contains("requests of the canaries failed, which is 30.0%"), "{end}");
     }
 }
@@ -228,7 +239,7 @@ fn failed_requests_abort_with_their_numbers_also_in_a_short_stage() {
 fn a_sick_canary_passes_while_a_database_is_down() {
     let end = World::new(4, 25).run(|world| {
         let of_database = if world.time > START + 5 { 8 } else { 0 };
-        world.serve(|it| of_database + if it.host == 0 { 5 } else { 0 });
+        world.serve(|process| of_database + if process.host == 0 { 5 } else { 0 });
     });
     assert_eq!(end, "pass");
 }
@@ -248,21 +259,22 @@ fn the_only_worker_of_a_server_needs_no_habit_to_be_recycled() {
     let mut world = World::new(1, 100);
     world.prefix = "server/";
     world.processes[0].prefix = "server/";
-    assert_eq!(world.run(|world| world.end(GOODBYE, Some(4), |it| it.exposure == Some(6))), "pass");
+    assert_eq!(world.run(|world| world.end(GOODBYE, Some(4), |process| process.exposure == Some(6))), "pass");
 }
 
 #[test]
 fn a_canary_in_a_long_back_off_was_not_scaled_away() {
     let end = World::new(3, 100).run(|world| {
         let pause = 5 + world.time.saturating_sub(START);
-        world.end(GOODBYE, Some(pause), |it| it.host == 0 && it.exposure == Some(5));
+        world.end(GOODBYE, Some(pause), |process| process.host == 0 && process.exposure == Some(5));
     });
     assert_eq!(end, "1 of 3 canaries failed (1 left and restarted repeatedly)");
 }
 
 #[test]
 fn an_instance_that_was_dead_before_the_stage_is_replaced() {
-    let end = World::new(2, 50).run(|world| world.end(None, None, |it| it.host == 0 && it.age == START - 1));
+    let end =
+        World::new(2, 50).run(|world| world.end(None, None, |process| process.host == 0 && process.age == START - 1));
     assert_eq!(end, "pass");
 }
 
@@ -270,7 +282,7 @@ fn an_instance_that_was_dead_before_the_stage_is_replaced() {
 fn an_outage_that_is_over_hides_no_harm() {
     let end = World::new(2, 50).run(|world| {
         let of_database = if world.time < START - 25 { 10 } else { 0 };
-        world.serve(|it| of_database + if it.exposure.is_some() { 6 } else { 0 });
+        world.serve(|process| of_database + if process.exposure.is_some() { 6 } else { 0 });
     });
     assert!(end.ends_with("(1 with failed requests)"), "{end}");
 }
@@ -289,7 +301,8 @@ fn a_stage_waits_for_restarts_and_passes_after_slow_ones() {
     for end in [None, GOODBYE] {
         for (percent, pause) in [(25, 1), (25, 60), (100, 1), (100, 60)] {
             let mut world = reading_once(percent);
-            let result = world.run(|world| world.end(end, Some(pause), |it| it.waits && it.exposure == Some(10)));
+            let result =
+                world.run(|world| world.end(end, Some(pause), |process| process.waits && process.exposure == Some(10)));
             assert_eq!(result, "pass", "{end:?}, {percent}%, {pause} s");
             assert_eq!(world.reached.len(), usize::from(percent) / 25);
             assert!(world.time >= START + 10 + pause + BAKE, "{end:?}, {percent}%, {pause} s: {}", world.time);
@@ -304,8 +317,8 @@ fn a_canary_that_has_left_for_its_restart_is_replaced_if_it_stays_away() {
         let mut world = World::new(hosts, 100 / hosts as u8);
         world.reads_once = true;
         let end = world.run(|world| {
-            world.end(GOODBYE, None, |it| it.host == 0 && it.exposure == Some(10));
-            world.end(GOODBYE, Some(1), |it| it.waits && it.host > 0 && it.exposure == Some(10));
+            world.end(GOODBYE, None, |process| process.host == 0 && process.exposure == Some(10));
+            world.end(GOODBYE, Some(1), |process| process.waits && process.host > 0 && process.exposure == Some(10));
             match world.time - START.min(world.time) {
                 5 if has_successor => world.start(2),
                 15 if !has_successor => world.forget_reports(),
@@ -322,8 +335,8 @@ fn a_canary_that_has_left_after_its_restart_counts_although_its_reports_are_lost
     let mut world = World::new(2, 50);
     world.reads_once = true;
     world.run(|world| {
-        world.end(GOODBYE, Some(1), |it| it.waits && it.exposure == Some(10));
-        world.end(GOODBYE, None, |it| it.host == 0 && !it.waits && it.exposure == Some(4));
+        world.end(GOODBYE, Some(1), |process| process.waits && process.exposure == Some(10));
+        world.end(GOODBYE, None, |process| process.host == 0 && !process.waits && process.exposure == Some(4));
         match world.time - START.min(world.time) {
             16 => world.start(2),
             17 => world.forget_all_but_the_first_ending(),
@@ -339,8 +352,8 @@ fn the_past_of_a_canary_outlasts_the_early_loss_of_its_reports() {
     world.reads_once = true;
     let end = world.run(|world| {
         // The other host is sick, and fails as many requests as the value does.
-        world.serve(|it| if it.host == 1 || (it.exposure.is_some() && !it.waits) { 5 } else { 0 });
-        world.end(GOODBYE, Some(5), |it| it.waits && it.exposure == Some(10));
+        world.serve(|process| if process.host == 1 || (process.exposure.is_some() && !process.waits) { 5 } else { 0 });
+        world.end(GOODBYE, Some(5), |process| process.waits && process.exposure == Some(10));
         if world.time == START + 2 {
             world.forget_reports();
         }
@@ -355,7 +368,7 @@ fn a_new_instance_has_the_habit_of_the_canaries() {
         if world.time == START + 5 {
             world.start(2);
         }
-        world.end(None, Some(0), |it| it.age == 14);
+        world.end(None, Some(0), |process| process.age == 14);
     });
     assert_eq!((&*end, world.reached.len()), ("pass", 3));
 }
@@ -366,8 +379,11 @@ fn canaries_that_do_not_read_a_key_cannot_stand_in_for_one_that_waits() {
         let mut world = World::new(4, 100);
         world.attempt().plan.tolerate_percent = 25;
         let end = world.run(|world| {
-            world.processes.iter_mut().for_each(|it| it.waits = it.host == 0 && it.exposure.is_some());
-            world.end(GOODBYE, None, |it| has_gone && it.host == 0 && it.exposure == Some(10));
+            world
+                .processes
+                .iter_mut()
+                .for_each(|process| process.waits = process.host == 0 && process.exposure.is_some());
+            world.end(GOODBYE, None, |process| has_gone && process.host == 0 && process.exposure == Some(10));
         });
         assert!(end.contains("needed a restart"), "{has_gone}: {end}");
     }

@@ -32,7 +32,7 @@ fn overlaid(ops: &[TxnOp]) -> (String, bool) {
     let proposal = Proposal { ops, author: "ben", revision: first_stage().rollout, time: wall(1) };
     let Ok(replacements) = proposal.replacements(&[shop(), namespace("base")], "db.", find);
     let is_affected = !replacements.is_empty();
-    let effective = BTreeMap::from_iter(stored.map(|entry| (entry.key.clone(), entry)));
+    let effective: BTreeMap<_, _> = stored.into_iter().map(|entry| (entry.key.clone(), entry)).collect();
     let published = Layer { selected: effective.clone(), sources: effective };
     let offer = offer_of(Some(published), Effects { selected: replacements.clone(), sources: replacements });
     let layer = offer.overlaid().expect("it has an overlay");

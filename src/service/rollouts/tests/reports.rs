@@ -72,9 +72,10 @@ fn the_highest_sequence_number_wins_and_then_the_latest_arrival() {
     let winner = aged(5, numbered(2));
     for loser in [numbered(1), aged(6, numbered(2))] {
         for order in [[&winner, &loser], [&loser, &winner]] {
-            let responses = (1..).zip(order).map(|(node, it)| response(node, 9, vec![(process(0, 1), it.clone())]));
+            let responses =
+                (1..).zip(order).map(|(node, report)| response(node, 9, vec![(process(0, 1), report.clone())]));
             let merged = CollectedReports::merge(responses.collect(), 9);
-            let ages = Vec::from_iter(merged.processes(&instance(0)).reports().map(|report| report.age));
+            let ages: Vec<_> = merged.processes(&instance(0)).reports().map(|report| report.age).collect();
             assert_eq!(ages, [winner.age]);
         }
     }

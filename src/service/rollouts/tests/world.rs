@@ -138,7 +138,7 @@ impl World {
     pub fn run(&mut self, mut each_second: impl FnMut(&mut World)) -> String {
         while self.time < 3000 {
             each_second(self);
-            for (_, host) in Vec::from_iter(self.due.extract_if(.., |(time, _)| *time <= self.time)) {
+            for (_, host) in self.due.extract_if(.., |(time, _)| *time <= self.time).collect::<Vec<_>>() {
                 self.start(host);
             }
             self.poll();

@@ -10,7 +10,7 @@ use confman_core::base::limits::limits;
 use confman_core::model::{CanaryRecord, Endings, Fate, Retirement};
 
 use super::canaries::Candidate;
-use super::health::{Examined, Health};
+use super::examiner::{CanaryHealth, Examined};
 use super::refill::{JOB_MAX, Refill, SETTLED_AFTER};
 use super::report::{InstanceKey, Report};
 use super::turnover::Turnover;
@@ -30,17 +30,18 @@ pub(super) struct Places {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Succession<'a> {
+pub(super) struct Takeover<'a> {
     /// They become canaries, mostly before they get their first values.
     pub starting: Vec<&'a InstanceKey>,
     /// These canaries need a restart or have ended for one, and others have their places now.
     pub replaced: Vec<&'a InstanceKey>,
 }
 
-impl<'a> Succession<'a> {
-    pub fn find(refill: &Refill<'a>, places: Places) -> Option<Succession<'a>> {
-        let placed = Vec::from_iter(refill.canaries().filter(|examined| examined.has_place()));
-        let mut replaceable: Vec<_> = placed.iter().filter(|it| it.health == Health::Restarting).collect();
+impl<'a> Takeover<'a> {
+    pub fn find(refill: &Refill<'a>, places: Places) -> Option<Takeover<'a>> {
+        let placed: Vec<_> = refill.canaries().filter(|examined| examined.has_place()).collect();
+        let mut replaceable: Vec<_> =
+            placed.iter().filter(|examined| examined.health == CanaryHealth::Restarting).collect();
         let mut starting = starting(refill);
         // A job is told from a successor only by its end. With jobs around, a deployment must show itself first.
         let has_replaced = refill.canaries().any(|examined| has_made_way(&examined.record));
@@ -50,7 +51,7 @@ impl<'a> Succession<'a> {
         if refill.stage.percent == 100 {
             starting.truncate(if is_deployment_due(refill) { places.room } else { 0 });
         }
-        let is_overdue = |it: &&&&Examined<'_>| it.processes.gone_for() > Some(SETTLED_AFTER.get());
+        let is_overdue = |examined: &&&&Examined<'_>| examined.processes.gone_for() > Some(SETTLED_AFTER.get());
         let overdue = replaceable.iter().filter(is_overdue).count().saturating_sub(starting.len());
         starting.extend(refill.successors().take(overdue));
         if refill.stage.percent < 100 {
@@ -64,7 +65,7 @@ impl<'a> Succession<'a> {
         }
         let surplus = (placed.len() + starting.len()).saturating_sub(places.count);
         let replaced: Vec<_> = replaceable.iter().take(surplus).map(|examined| &examined.canary.key).collect();
-        (!starting.is_empty() || !replaced.is_empty()).then_some(Succession { starting, replaced })
+        (!starting.is_empty() || !replaced.is_empty()).then_some(Takeover { starting, replaced })
     }
 }
 
@@ -73,7 +74,7 @@ fn only_waits(examined: &Examined<'_>) -> bool {
     let has_turnover = Turnover::of(examined.processes).recycles || examined.record.habit != Endings::default();
     // A process that was killed for its restart seems to run for some seconds, also after its successor has left.
     let has_tried = examined.processes.reports().any(|report| report.rollout().is_some() && !report.needs_restart());
-    examined.health == Health::NeedsRestart
+    examined.health == CanaryHealth::NeedsRestart
         && !has_turnover
         && !has_tried
         && examined.processes.running().all(Report::needs_restart)
@@ -114,5 +115,7 @@ fn has_jobs(refill: &Refill<'_>) -> bool {
 fn is_deployment_due(refill: &Refill<'_>) -> bool {
     let is_waiting =
         |report: &Report| report.awaits_restart(refill.examiner.rollout()) && report.age < DEPLOYMENT_TAIL.get();
-    refill.canaries().any(|it| it.health == Health::Restarting || it.processes.reports().any(is_waiting))
+    refill
+        .canaries()
+        .any(|examined| examined.health == CanaryHealth::Restarting || examined.processes.reports().any(is_waiting))
 }

@@ -26,7 +26,7 @@ limits! {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Health {
+pub(super) enum CanaryHealth {
     Healthy,
     /// The canary has not run the change for long enough.
     Unproven,
@@ -75,7 +75,7 @@ pub(super) struct Examined<'a> {
     /// The canary as the log has it.
     pub canary: Canary,
     pub processes: &'a Processes,
-    pub health: Health,
+    pub health: CanaryHealth,
     /// The record that it should have.
     pub record: CanaryRecord,
 }
@@ -105,46 +105,47 @@ impl<'a> Examiner<'a> {
         let mut record = canary.record;
         let health = self.health(&canary, &mut record, processes);
         let mut examined = Examined { canary, processes, health, record };
-        if let Health::Retired(fate) = health {
+        if let CanaryHealth::Retired(fate) = health {
             self.retire(&mut examined, fate);
         }
         examined
     }
 
     pub fn retire(&self, examined: &mut Examined<'_>, fate: Fate) {
-        examined.health = Health::Retired(fate);
+        examined.health = CanaryHealth::Retired(fate);
         if examined.record.fate() != Some(fate) {
             let stage = self.attempt.progress.stage.number;
             examined.record.retirement = Some(Retirement { fate, stage, at: self.now });
         }
     }
 
-    fn health(&self, canary: &Canary, record: &mut CanaryRecord, processes: &Processes) -> Health {
+    fn health(&self, canary: &Canary, record: &mut CanaryRecord, processes: &Processes) -> CanaryHealth {
         let rollout = self.rollout();
         if processes.rejection_of(rollout).is_some() {
-            return Health::Retired(Fate::Rejected);
+            return CanaryHealth::Retired(Fate::Rejected);
         }
         // A process can say goodbye, and then fail.
         let has_crashed = |report: &Report| {
             report.crashed_on() == Some(rollout) && (record.retirement.is_none() || report.rollout() == Some(rollout))
         };
         if !record.fate().is_some_and(Fate::is_failure) && processes.reports().any(has_crashed) {
-            return Health::Retired(Fate::Crashed);
+            return CanaryHealth::Retired(Fate::Crashed);
         }
         if let Some(fate) = record.fate() {
-            return Health::Retired(fate);
+            return CanaryHealth::Retired(fate);
         }
         let turnover = Turnover::of(processes);
-        let waited = Vec::from_iter(processes.reports().filter(|it| it.awaits_restart(rollout) && !it.is_running()));
+        let waited: Vec<_> =
+            processes.reports().filter(|report| report.awaits_restart(rollout) && !report.is_running()).collect();
         if let Some(fate) = self.count_endings(record, processes, &turnover, &waited) {
-            return Health::Retired(fate);
+            return CanaryHealth::Retired(fate);
         }
         if processes.gone_for().is_some_and(|ago| ago < RESTART_WAIT.get())
             && let Some(last) = processes.newest()
             && self.wants_restart_of(last, &waited)
             && !self.has_left_again(canary, processes, last)
         {
-            return Health::Restarting;
+            return CanaryHealth::Restarting;
         }
         if let Some(away_for) = self.away_for(canary, processes) {
             let has_gaps = turnover.recycles || record.habit.restarted > 0;
@@ -153,38 +154,38 @@ impl<'a> Examiner<'a> {
             if self.replaces && away_for >= wait {
                 // A supervisor waits longer after each restart.
                 let is_looping = record.habit.restarted == 0 && record.setbacks.restarted + 1 >= ENDINGS_MAX.restarted;
-                return Health::Retired(if is_looping { Fate::Restarted } else { Fate::Left });
+                return CanaryHealth::Retired(if is_looping { Fate::Restarted } else { Fate::Left });
             }
             if !has_gaps || away_for >= RETURN_WAIT.get() {
-                return Health::Away;
+                return CanaryHealth::Away;
             }
         }
         if processes.have_vanished() && self.replaces {
             return match self.silence {
-                Silence::Unsettled => Health::Silent,
+                Silence::Unsettled => CanaryHealth::Silent,
                 // It was dead before it was picked.
-                _ if self.exposed(processes).next().is_none() => Health::Retired(Fate::Left),
+                _ if self.exposed(processes).next().is_none() => CanaryHealth::Retired(Fate::Left),
                 // It was stopped while a node held its first poll.
-                _ if processes.reports().all(Report::awaits_place) => Health::Retired(Fate::Left),
-                Silence::Unexplained => Health::Silent,
-                Silence::Common | Silence::Succeeded => Health::Retired(Fate::Left),
-                Silence::Repeated => Health::Retired(Fate::Vanished),
+                _ if processes.reports().all(Report::awaits_place) => CanaryHealth::Retired(Fate::Left),
+                Silence::Unexplained => CanaryHealth::Silent,
+                Silence::Common | Silence::Succeeded => CanaryHealth::Retired(Fate::Left),
+                Silence::Repeated => CanaryHealth::Retired(Fate::Vanished),
             };
         }
         if processes.reports().next().is_none() || processes.have_vanished() {
-            return Health::Silent;
+            return CanaryHealth::Silent;
         }
         if self.is_unaffected(processes) {
-            return Health::Retired(Fate::Unaffected);
+            return CanaryHealth::Retired(Fate::Unaffected);
         }
         if processes.running().any(|report| report.awaits_restart(rollout)) {
-            return Health::NeedsRestart;
+            return CanaryHealth::NeedsRestart;
         }
         if record.habit.vanished == 0 && self.has_lost_process(processes) {
-            return Health::Silent;
+            return CanaryHealth::Silent;
         }
         self.note_restart(record, processes, &waited);
-        if self.has_baked(record, processes) { Health::Healthy } else { Health::Unproven }
+        if self.has_baked(record, processes) { CanaryHealth::Healthy } else { CanaryHealth::Unproven }
     }
 
     /// Whether the end of a process is a part of the stage. A rolling restart also ends the canaries of earlier stages.
@@ -205,7 +206,9 @@ impl<'a> Examiner<'a> {
         let Some(left_ago) = canary.left_at.map(|at| self.ago(at)) else { return false };
         let has_restarted = canary.record.since.is_some_and(|since| self.ago(since) <= last.age + JITTER.get());
         // A goodbye is recorded late if a silent worker still seems to run.
-        let is_late = processes.reports().any(|it| it.end.is_none() && it.vanished_ago() < left_ago + 2 * JITTER.get());
+        let is_late = processes
+            .reports()
+            .any(|report| report.end.is_none() && report.vanished_ago() < left_ago + 2 * JITTER.get());
         has_restarted && !is_late && left_ago + JITTER.get() < last.age
     }
 
@@ -214,7 +217,8 @@ impl<'a> Examiner<'a> {
         let ended = processes.reports().filter(|report| !report.is_running() && self.wants_restart_of(report, waited));
         let Some(ended_ago) = ended.map(|report| report.age).min() else { return };
         // A worker that has died before the rollout seems to run for some seconds. It is no successor.
-        let may_succeed = |it: &&Report| it.started_ago() < ended_ago || it.overlay() == Some(self.rollout());
+        let may_succeed =
+            |report: &&Report| report.started_ago() < ended_ago || report.overlay() == Some(self.rollout());
         let Some(started_ago) = processes.running().filter(may_succeed).map(Report::started_ago).min() else { return };
         if record.since.is_none_or(|since| ended_ago + JITTER.get() < self.ago(since)) {
             record.since = Some(self.now.before(ended_ago.min(started_ago)));
@@ -273,14 +277,15 @@ impl<'a> Examiner<'a> {
         let exposed_for = processes.exposed_ago(self.rollout()).unwrap_or_default().min(KEPT_FOR.get());
         let mut has_too_many = |endings: &[Ending<'_>], per_day: u32, setbacks: &mut u32, limit: u32| {
             let on_overlay = || {
-                endings
-                    .iter()
-                    .filter(|it| it.last.overlay() == Some(self.rollout()) && !self.wants_restart_of(it.last, waited))
+                endings.iter().filter(|ending| {
+                    ending.last.overlay() == Some(self.rollout()) && !self.wants_restart_of(ending.last, waited)
+                })
             };
             // One overdue process may be changing its node. A series of them is not.
             let certain = || on_overlay().filter(|ending| ending.last.is_goodbye() || ending.last.has_vanished());
             let count = certain().count().max(on_overlay().count().saturating_sub(1)) as u32;
             let usual = f64::from(per_day) * exposed_for.as_secs_f64() / SECONDS_PER_DAY;
+            // The habit is known only roughly, so twice as many endings are still usual, and a single one always is.
             if per_day > 0 && f64::from(count) <= 2.0 * usual + 1.0 {
                 return false;
             }
@@ -293,6 +298,7 @@ impl<'a> Examiner<'a> {
                 *running_since = None;
             }
             let count = count.max(*setbacks);
+            // Independent endings scatter by the root of their number. A failure needs three such deviations more.
             count >= limit && (per_day == 0 || f64::from(count) > 2.0 * usual + 3.0 * usual.sqrt() + 2.0)
         };
         if has_too_many(&turnover.vanished, habit.vanished, &mut setbacks.vanished, ENDINGS_MAX.vanished) {
@@ -351,7 +357,7 @@ fn raise(recorded: &mut u32, seen: u32) {
 impl Examined<'_> {
     /// Whether it has said goodbye, and may come back.
     pub fn is_away(&self) -> bool {
-        self.health == Health::Away || (self.health == Health::Restarting && self.processes.have_left())
+        self.health == CanaryHealth::Away || (self.health == CanaryHealth::Restarting && self.processes.have_left())
     }
 
     /// Whether it takes a place in the share of its stage.
