@@ -1,7 +1,7 @@
 //! `confman import`: sets entries from a file, in transactions.
 
+mod round_trip;
 mod spring_consul;
-mod way_back;
 
 use std::path::PathBuf;
 
@@ -114,7 +114,7 @@ pub(crate) fn import(arguments: &Import) -> Result<(), Failure> {
     };
     let imported = connection.run_linearizable(async |client| {
         let is_partial = file.parsed.is_partial;
-        let way_back = way_back::of_file(&file.parsed, arguments);
+        let round_trip = round_trip::of_file(&file.parsed, arguments);
         let mut plan = plan::make(&client, Wish::Files(vec![file]), Pace::Stream).await?;
         refusal = None;
         check(&plan.notes, is_partial, arguments)?;
@@ -144,7 +144,7 @@ pub(crate) fn import(arguments: &Import) -> Result<(), Failure> {
             let made = write::execute(&writer, &plan, plan.direct(false).writes, Purpose::NewValues, print).await?.done;
             output::note(&summary(made, &plan));
         }
-        if let Some(note) = way_back.or_else(|| way_back::of_plan(&plan, arguments)) {
+        if let Some(note) = round_trip.or_else(|| round_trip::of_plan(&plan, arguments)) {
             let is_written = plan.is_empty() || (!*dry_run && review.propose.is_none());
             output::note(&if is_written { note } else { format!("once it is written, {note}") });
         }

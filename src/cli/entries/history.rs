@@ -17,7 +17,7 @@ use crate::connection::{ConnectionOptions, WriteOptions};
 use crate::namespaces::below;
 use crate::output::{self, Cell, Listing, Screen, plain};
 use crate::review::change::{self, ReviewOptions};
-use crate::review::staged::{self, Purpose, WayBack};
+use crate::review::staged::{self, Purpose, Revert};
 use crate::terminal::diff::section;
 use crate::terminal::times;
 
@@ -286,11 +286,11 @@ pub(crate) fn rollback(arguments: &Rollback) -> Result<(), Failure> {
     if let Some(reason) = &review.propose {
         let draft = options.run(async |client| {
             check_rollback(&client, arguments, key, revision).await?.print();
-            let way_back = way_back(&client, namespace, key, revision).await?;
-            if way_back.secrets.is_empty() {
-                return change::propose_op(&client, review, reason, way_back.txn.ops[0].clone()).await;
+            let revert = revert(&client, namespace, key, revision).await?;
+            if revert.secrets.is_empty() {
+                return change::propose_op(&client, review, reason, revert.txn.ops[0].clone()).await;
             }
-            change::propose_way_back(&client, review, reason, &way_back).await
+            change::propose_revert(&client, review, reason, &revert).await
         })?;
         return change::print_created(format, &draft);
     }
@@ -352,12 +352,12 @@ fn rollback_in_stages(
     key: &str,
     revision: &str,
 ) -> Result<RolledBack, Failure> {
-    let way_back = options.run(async |client| way_back(&client, namespace, key, revision).await)?;
-    let written = if way_back.has_values {
-        staged::run(options, way_back.txn)?
+    let revert = options.run(async |client| revert(&client, namespace, key, revision).await)?;
+    let written = if revert.has_values {
+        staged::run(options, revert.txn)?
     } else {
         let reason = format!("Roll {namespace}/{key} back to {revision}");
-        options.connection().run_linearizable(async |client| way_back.roll_out(&client, &reason).await)?
+        options.connection().run_linearizable(async |client| revert.roll_out(&client, &reason).await)?
     };
     match written.entry(options) {
         Some(entry) => Ok(RolledBack::Set(Written { created: entry.version == 1, now: entry.into() })),
@@ -367,7 +367,7 @@ fn rollback_in_stages(
 }
 
 /// The write that restores a revision of an entry, with exactly its labels.
-async fn way_back(client: &Client, namespace: &str, key: &str, revision: &str) -> Result<WayBack, Failure> {
+async fn revert(client: &Client, namespace: &str, key: &str, revision: &str) -> Result<Revert, Failure> {
     let HistoryItem { mut value, value_type, labels, secret, .. } =
         history_item(client, namespace, key, revision).await?;
     let mut secrets = Vec::new();
@@ -387,7 +387,7 @@ async fn way_back(client: &Client, namespace: &str, key: &str, revision: &str) -
     } else {
         TxnOp::Delete { namespace, key }
     };
-    Ok(WayBack { txn: TxnRequest { compare: Vec::new(), ops: vec![op] }, secrets, has_values })
+    Ok(Revert { txn: TxnRequest { compare: Vec::new(), ops: vec![op] }, secrets, has_values })
 }
 
 async fn history_item(client: &Client, namespace: &str, key: &str, revision: &str) -> Result<HistoryItem, Failure> {

@@ -356,14 +356,14 @@ pub(crate) async fn propose(
 }
 
 /// Creates a draft of earlier values.
-pub(crate) async fn propose_way_back(
+pub(crate) async fn propose_revert(
     client: &Client,
     review: &ReviewOptions,
     reason: &str,
-    way_back: &staged::WayBack,
+    revert: &staged::Revert,
 ) -> Result<ChangeRequest, Failure> {
-    check_size(&way_back.txn)?;
-    way_back.propose(client, review.draft(reason, way_back.txn.clone())?).await.map(summary)
+    check_size(&revert.txn)?;
+    revert.propose(client, review.draft(reason, revert.txn.clone())?).await.map(summary)
 }
 
 /// Creates a draft of one operation.

@@ -4,8 +4,8 @@
 //! are often jobs that repeat: `draft.rs` finds what earlier runs have left.
 
 mod draft;
+mod revert;
 mod secret;
-mod way_back;
 
 use std::pin::pin;
 
@@ -18,7 +18,7 @@ use confman_core::wire::{
 use futures_util::future::{Either, select};
 
 use self::draft::Prepared;
-pub(crate) use self::way_back::{WayBack, repair_or_roll_out, tell_why_staged};
+pub(crate) use self::revert::{Revert, repair_or_roll_out, tell_why_staged};
 use super::change::{self, follow};
 use crate::connection::WriteOptions;
 use crate::signals::{self, Signals};

@@ -24,7 +24,7 @@
 //! | `export.rs`, `ini_writer.rs` | write the formats of those stores, and INI. `wire::FileWriter` writes the flat files for programs |
 //! | `ruby.rs` | the symbols of Ruby in YAML |
 //! | `erb.rs` | the tags of templates, like `<%= x %>` |
-//! | `way_back.rs`, `fingerprint.rs` | check whether programs read the same from a file and from its export |
+//! | `round_trip.rs`, `fingerprint.rs` | check whether programs read the same from a file and from its export |
 //! | `whole.rs` | a file as one entry |
 //! | `existing.rs` | keeps the types and labels of existing entries, where a format cannot express them |
 
@@ -55,6 +55,7 @@ pub mod nesting;
 mod problems;
 mod properties;
 pub mod pulled;
+pub mod round_trip;
 mod ruby;
 mod source;
 pub mod spelling;
@@ -63,7 +64,6 @@ mod stores;
 mod toml;
 mod toml_size;
 mod variables;
-pub mod way_back;
 pub(crate) mod whole;
 
 use std::cell::LazyCell;
@@ -124,7 +124,7 @@ pub struct Parsed {
     pub lines: Vec<Line>,
     /// The line number of each of `lines`.
     pub numbers: Vec<usize>,
-    /// What programs read from each of `lines`. Empty if they are too many for [`way_back`].
+    /// What programs read from each of `lines`. Empty if they are too many for [`round_trip`].
     fingerprints: Vec<Fingerprint>,
     /// `Some` exactly for a pulled file.
     pub settings: Option<Settings>,
@@ -297,7 +297,7 @@ fn read_as(source: Source, name: Option<&Path>, text: &str, to: &Destination<'_>
     }
     // A flat file says nothing about the nesting of its keys.
     let is_flat = matches!(source, Source::Yaml | Source::Json) && parsed.settings.is_none() && !parsed.is_nested;
-    let keeps_fingerprints = leaves.len() <= way_back::ENTRIES_MAX;
+    let keeps_fingerprints = leaves.len() <= round_trip::ENTRIES_MAX;
     let mut items = Vec::with_capacity(leaves.len());
     for Leaf { line: number, key, value, mut labels, doubts, origin, fingerprint } in
         leaves.into_iter().map(|leaf| leaf.unless_mistyped(source))

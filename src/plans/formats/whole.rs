@@ -11,7 +11,7 @@ use serde_json::value::RawValue;
 use super::problems::refuse;
 use super::{
     Budget, Destination, Leaf, Line, Parsed, Problems, Remedy, Source, Unreadable, check_line, detect, env, erb, json,
-    properties, toml, way_back,
+    properties, round_trip, toml,
 };
 
 /// Reads a file as the entry `key`. Without `source`, its name or the key tells the format, or it is any text.
@@ -57,7 +57,7 @@ fn check_syntax(text: &str, source: Source, to: &Destination<'_>, warnings: &mut
     let mut parsed = Parsed { budget: Budget::new(text, to), ..Parsed::default() };
     match source {
         // A template has the syntax of its format only after its tags are replaced.
-        _ if way_back::is_for_programs(source) && erb::has_tags(text) => Ok(()),
+        _ if round_trip::is_for_programs(source) && erb::has_tags(text) => Ok(()),
         Source::Yaml | Source::Kubernetes | Source::Pulled => check_yaml(text, warnings),
         Source::Json => json::document::<&RawValue>(&json::strict(text)).map(drop),
         Source::Toml => toml::tree(text).map(drop),

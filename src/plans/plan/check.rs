@@ -1,6 +1,8 @@
 //! The warnings of operations that are sent as they are: those of `set`, `delete`, `txn` and a draft.
 //!
 //! Their plan is made from an [`Excerpt`], so its cost does not depend on the size of a namespace.
+//!
+//! That has the written keys, their other spellings, and the entries that references connect with them.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -11,12 +11,12 @@ use confman_core::wire::{Entry, PlanNote, ValueType};
 
 use super::inherited::Inherited;
 use super::nesting::Nesting;
+use super::round_trip::Check;
 use super::state::State;
 use super::types::{Overridden, Typing, is_null};
-use super::way_back::Check;
 use super::{Settings, Step, Wanted, general_note, is_unchanged, kind, note, wishes};
+use crate::formats::round_trip::{self, Original};
 use crate::formats::spelling::Spelling;
-use crate::formats::way_back::{self, Original};
 use crate::formats::{self, Destination, Line, Parsed, Problems, Source, Unreadable, existing, shell_word};
 
 /// How to read a file, and what it may change.
@@ -112,8 +112,8 @@ impl File {
             parsed => parsed?,
         };
         let mut file = File { text: None, options, encoding, unstored_parts: Vec::new(), renamed: Vec::new(), parsed };
-        if file.has_way_back() {
-            file.unstored_parts = way_back::unstored_parts(&text, &file.parsed);
+        if file.has_round_trip() {
+            file.unstored_parts = round_trip::unstored_parts(&text, &file.parsed);
         }
         file.text = file.may_differ().then_some(text);
         Ok(file)
@@ -125,14 +125,14 @@ impl File {
     }
 
     /// Whether an export is meant to replace it. A tracked file stays in its repository, and a prefix stays in the keys.
-    fn has_way_back(&self) -> bool {
+    fn has_round_trip(&self) -> bool {
         let FileOptions { is_tracked, prefix, whole_key, .. } = &self.options;
-        let is_for_programs = self.parsed.source.is_some_and(way_back::is_for_programs);
+        let is_for_programs = self.parsed.source.is_some_and(round_trip::is_for_programs);
         is_for_programs && !is_tracked && prefix.is_empty() && whole_key.is_none()
     }
 
-    fn check_of_way_back(&self) -> Option<Check> {
-        if !self.has_way_back() || !self.renamed.is_empty() || self.parsed.lines.is_empty() {
+    fn check_of_round_trip(&self) -> Option<Check> {
+        if !self.has_round_trip() || !self.renamed.is_empty() || self.parsed.lines.is_empty() {
             return None;
         }
         Some(Check {
@@ -447,7 +447,7 @@ pub(super) fn wanted(state: &State, files: Vec<File>) -> Wanted {
             continue;
         }
         let (secrets, plain): (Vec<_>, Vec<_>) = file.unlisted(state).into_iter().partition(|entry| entry.secret);
-        let check = file.check_of_way_back();
+        let check = file.check_of_round_trip();
         let first_step = wanted.steps.len();
         let known_lines = file.want_entries(state, &mut wanted);
         wanted.notes.warnings.extend(file.copied_credentials(&wanted.steps[first_step..], state));

@@ -22,9 +22,12 @@
 //! | `overrides.rs` | what a step takes from the entry that it overrides |
 //! | `check.rs`, `excerpt.rs` | the warnings of single writes, from few entries |
 //! | `outline.rs`, `reach.rs`, `exposure.rs` | what only a node can find: harm to hidden descendants, and to instances |
-//! | `way_back.rs` | what an imported file loses on its way back |
+//! | `round_trip.rs` | what an imported file loses if it is exported again |
 //! | `route.rs`, `drafts.rs` | the order of writes, their transactions, and their change requests |
 //! | `limits.rs` | the checks of quotas and schemas that a dry run cannot make |
+//!
+//! A plan lists only the relatives of its namespaces, and reads all descendants of those that change. Whatever limit leaves some
+//! out must cause a warning. Namespaces that inheritance connects are in one group, and share a transaction if they fit into one.
 
 #[cfg(feature = "node")]
 mod check;
@@ -56,14 +59,14 @@ mod reach;
 mod references;
 mod replaced_keys;
 mod revert;
+#[cfg(feature = "node")]
+mod round_trip;
 mod route;
 mod state;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 mod types;
 mod warnings;
-#[cfg(feature = "node")]
-mod way_back;
 mod wishes;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -154,7 +157,7 @@ pub struct Notes {
     pub remedies: BTreeSet<crate::formats::Remedy>,
     /// How a program gets the last file back.
     #[cfg(feature = "node")]
-    pub way_back: Option<way_back::WayBack>,
+    pub round_trip: Option<round_trip::RoundTrip>,
 }
 
 /// What a wish wants, before it is compared with what is.

@@ -2,6 +2,9 @@
 //!
 //! A [`Reach`] is made from entries that the caller may not read. So its warnings quote nothing of those. They name a
 //! namespace that the caller changes, and a key that it writes.
+//!
+//! The node repeats an outline of the write with the right to all namespaces (`http/rest/reach.rs`). Only if a secret is newly
+//! needed does it ask all nodes for the rights of their instances.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;

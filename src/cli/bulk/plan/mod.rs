@@ -26,7 +26,7 @@ use self::notes::Files;
 use crate::connection::Format;
 use crate::output::{self, Screen, count};
 use crate::review::change::{self, ReviewOptions};
-use crate::review::staged::{self, Purpose, WayBack};
+use crate::review::staged::{self, Purpose, Revert};
 use crate::{Failure, namespaces};
 
 #[derive(clap::Args)]
@@ -126,8 +126,8 @@ pub(crate) async fn carry_out(
         must_be_current(client, plan).await?;
     }
     if !route.draft.is_empty() {
-        let way_back = WayBack::of_plan(plan, plan.transaction(&route.draft));
-        let draft = change::propose_way_back(client, review, review.propose.as_deref().unwrap_or(reason), &way_back);
+        let revert = Revert::of_plan(plan, plan.transaction(&route.draft));
+        let draft = change::propose_revert(client, review, review.propose.as_deref().unwrap_or(reason), &revert);
         return Ok(Made::Proposed(Box::new(draft.await?)));
     }
     let done = write::execute(&writer, plan, route.writes, purpose, |_| {}).await?;
@@ -146,8 +146,8 @@ async fn restore_unread(
         return Err(Failure::refused("one change cannot hold both secrets and parents")
             .advise("Nothing was written. Revert one revision at a time"));
     }
-    let way_back = WayBack::of_plan(plan, plan.transaction(&Vec::from_iter(0..plan.steps.len())));
-    way_back.check(client, reason).await?;
+    let revert = Revert::of_plan(plan, plan.transaction(&Vec::from_iter(0..plan.steps.len())));
+    revert.check(client, reason).await?;
     if options.dry_run {
         return Ok(Made::Nothing);
     }
@@ -155,9 +155,9 @@ async fn restore_unread(
         output::confirm(&format!("{reason}: make {}?", changes(plan)))?;
     }
     if let Some(reason) = &review.propose {
-        return Ok(Made::Proposed(Box::new(change::propose_way_back(client, review, reason, &way_back).await?)));
+        return Ok(Made::Proposed(Box::new(change::propose_revert(client, review, reason, &revert).await?)));
     }
-    let draft = way_back.prepare(&review.proposer(client.clone()), reason).await?;
+    let draft = revert.prepare(&review.proposer(client.clone()), reason).await?;
     if draft.approvals_needed > 0 {
         return Ok(Made::Proposed(Box::new(change::summary(draft))));
     }

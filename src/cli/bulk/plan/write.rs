@@ -10,7 +10,7 @@ use futures_util::future::{Either, select, try_join_all};
 
 use super::notes::{self, Files};
 use crate::progress::Progress;
-use crate::review::staged::{self, Purpose, WayBack};
+use crate::review::staged::{self, Purpose, Revert};
 use crate::signals::{self, Signals};
 use crate::{Failure, output};
 
@@ -136,7 +136,7 @@ async fn roll_out(
     let txn = execution.pending_transaction().expect("a refused transaction is still pending");
     let written = match purpose {
         Purpose::NewValues => staged::write(client, txn, None).await.map(|written| written.response()),
-        Purpose::Rollback { reason } => WayBack::of_plan(plan, txn).write(client, reason).await,
+        Purpose::Rollback { reason } => Revert::of_plan(plan, txn).write(client, reason).await,
     };
     match written {
         Ok(response) => Ok(execution.complete(response)),

@@ -73,7 +73,7 @@ async fn prepare_once(client: &Client, request: DraftRequest, key: &str) -> Resu
 }
 
 /// The draft of earlier values.
-pub(super) fn of_way_back(txn: TxnRequest, reason: &str) -> DraftRequest {
+pub(super) fn of_revert(txn: TxnRequest, reason: &str) -> DraftRequest {
     // A revert can name any number of revisions.
     change::draft(&format!("{MARK} {reason:.200}"), txn)
 }

@@ -5,11 +5,11 @@ mod cases;
 #[cfg(test)]
 mod properties;
 #[cfg(test)]
+mod round_trip;
+#[cfg(test)]
 mod scale;
 #[cfg(test)]
 mod warnings;
-#[cfg(test)]
-mod way_back;
 
 use std::collections::BTreeMap;
 

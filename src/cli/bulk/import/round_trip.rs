@@ -2,7 +2,7 @@
 
 use confman_core::model::{Key, Namespace};
 use confman_plans::formats::layout::Layout;
-use confman_plans::formats::way_back::Writer;
+use confman_plans::formats::round_trip::Writer;
 use confman_plans::formats::{Parsed, Source, consul_names, shell_word};
 use confman_plans::plan::Plan;
 
@@ -29,8 +29,8 @@ pub(super) fn of_file(parsed: &Parsed, arguments: &Import) -> Option<String> {
 /// Names the command whose writer the plan has tried.
 pub(super) fn of_plan(plan: &Plan, arguments: &Import) -> Option<String> {
     let namespace = arguments.namespace.as_ref()?;
-    let way_back = plan.notes.way_back.as_ref()?;
-    let format = match &way_back.writer {
+    let round_trip = plan.notes.round_trip.as_ref()?;
+    let format = match &round_trip.writer {
         Writer::Environment => {
             let command = format!("confman run --namespace {namespace} --names keep -- PROGRAM");
             return Some(format!("to give a program these variables: {command}"));
@@ -43,11 +43,11 @@ pub(super) fn of_plan(plan: &Plan, arguments: &Import) -> Option<String> {
         Writer::Layout(Layout::Toml(_)) => "toml",
     };
     let mut command = format!("confman export {namespace} --format {format}");
-    let is_flat = matches!(way_back.writer, Writer::Layout(Layout::Flat(_) | Layout::Indexed));
+    let is_flat = matches!(round_trip.writer, Writer::Layout(Layout::Flat(_) | Layout::Indexed));
     if !is_flat && arguments.separator != "." {
         command += &format!(" --separator={}", shell_word(&arguments.separator));
     }
-    if way_back.has_secrets {
+    if round_trip.has_secrets {
         command += " --reveal";
     }
     Some(format!("to get the file back: {command}"))

@@ -5,7 +5,7 @@ use confman_core::wire::Variables;
 use super::*;
 use crate::formats::ini_writer;
 use crate::formats::layout::Layout;
-use crate::formats::way_back::Writer;
+use crate::formats::round_trip::Writer;
 
 fn options(namespace: &str, name: &str) -> FileOptions {
     FileOptions { name: Some(name.into()), namespace: Some(namespace.to_owned()), ..FileOptions::default() }
@@ -52,7 +52,7 @@ fn these_files_come_back_as_they_are() {
         let plan = import(&mut model, text, options("n", name));
         assert!(plan.notes.warnings.iter().all(|note| note.kind == kind::FILE), "{text}: {:?}", plan.notes);
         let entries = Vec::from_iter(model.entries.values().cloned());
-        let written = match plan.notes.way_back.expect(text).writer {
+        let written = match plan.notes.round_trip.expect(text).writer {
             Writer::Layout(layout) => layout.write(&entries, usize::MAX).unwrap(),
             _ => ini_writer::write(&entries, ".").unwrap(),
         };
@@ -170,13 +170,13 @@ fn the_white_space_of_a_json_file_is_no_part_of_its_lists() {
 }
 
 #[test]
-fn the_way_back_depends_on_the_entries_that_stay() {
+fn the_round_trip_depends_on_the_entries_that_stay() {
     let mut model = Model::default();
     model.put("n:db", "old").put("n:db.password", "!old");
     let text = "db:\n  password: new\n";
-    assert!(import(&mut model, text, options("n", "a.yml")).notes.way_back.is_none());
+    assert!(import(&mut model, text, options("n", "a.yml")).notes.round_trip.is_none());
     let pruned = import(&mut model, text, FileOptions { prune: true, ..options("n", "a.yml") });
-    assert!(pruned.notes.way_back.unwrap().has_secrets);
+    assert!(pruned.notes.round_trip.unwrap().has_secrets);
 }
 
 #[test]

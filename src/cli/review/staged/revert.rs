@@ -8,7 +8,7 @@ use super::{StagedWrite, draft, publish, secret};
 use crate::review::change;
 use crate::{Failure, output};
 
-pub(crate) struct WayBack {
+pub(crate) struct Revert {
     pub txn: TxnRequest,
     /// The operations of `txn` that restore a secret. The cluster cannot compare secrets, so it needs their revisions.
     pub secrets: Vec<Restore>,
@@ -16,11 +16,11 @@ pub(crate) struct WayBack {
     pub has_values: bool,
 }
 
-impl WayBack {
+impl Revert {
     /// `txn` is a transaction of the plan.
-    pub fn of_plan(plan: &Plan, txn: TxnRequest) -> WayBack {
+    pub fn of_plan(plan: &Plan, txn: TxnRequest) -> Revert {
         let secrets = plan.take_secrets(&mut txn.clone());
-        WayBack { txn, secrets, has_values: !plan.has_unread_secrets() }
+        Revert { txn, secrets, has_values: !plan.has_unread_secrets() }
     }
 
     /// Replaces the operations on secrets with their revisions.
@@ -43,7 +43,7 @@ impl WayBack {
 
     /// Creates a draft that replaces those of earlier attempts.
     pub async fn prepare(&self, client: &Client, reason: &str) -> Result<ChangeRequest, Failure> {
-        let created = self.propose(client, draft::of_way_back(self.txn.clone(), reason)).await?;
+        let created = self.propose(client, draft::of_revert(self.txn.clone(), reason)).await?;
         draft::replace_earlier(client, &created).await?;
         Ok(created)
     }

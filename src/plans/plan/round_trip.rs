@@ -7,12 +7,12 @@ use confman_core::wire::{Entry, PlanNote};
 use super::state::State;
 use super::{Notes, Step, kind, note};
 use crate::formats::Problems;
+use crate::formats::round_trip::{BYTES_MAX, ENTRIES_MAX, Original, TOO_LARGE, Writer};
 use crate::formats::spelling::Spelling;
-use crate::formats::way_back::{BYTES_MAX, ENTRIES_MAX, Original, TOO_LARGE, Writer};
 
 /// A way that has been tried.
 #[derive(Debug, PartialEq, Eq)]
-pub struct WayBack {
+pub struct RoundTrip {
     pub writer: Writer,
     /// Whether an entry of the file is a secret.
     pub has_secrets: bool,
@@ -45,7 +45,7 @@ impl Check {
             Ok(comparison) => {
                 self.warn(kind::CHANGES_MEANING, &comparison.changes, notes);
                 self.warn(kind::ROUND_TRIP, &comparison.doubts, notes);
-                notes.way_back = Some(WayBack { writer: comparison.writer, has_secrets });
+                notes.round_trip = Some(RoundTrip { writer: comparison.writer, has_secrets });
                 self.unstored_parts.extend(comparison.loses_order.then_some("the order of its settings"));
                 if self.unstored_parts.is_empty() {
                     return;
