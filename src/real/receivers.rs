@@ -30,20 +30,20 @@ struct Allowed {
     tls: Repeated<Result<ClientTls, TlsError>>,
 }
 
-enum Refusal {
+enum TargetError {
     Unresolved(String),
     NotAllowed(String),
 }
 
 impl Allowed {
     /// The allowed addresses of a receiver. A call uses these, and does not resolve the name again.
-    async fn addresses(&self, url: &HttpUrl) -> Result<Vec<SocketAddr>, Refusal> {
+    async fn addresses(&self, url: &HttpUrl) -> Result<Vec<SocketAddr>, TargetError> {
         let host = url.authority().host().trim_matches(['[', ']']);
         let all = resolve(&format!("{}:{}", url.authority().host(), url.port())).await;
-        let all = all.map_err(|error| Refusal::Unresolved(format!("cannot resolve {host}: {error}")))?;
+        let all = all.map_err(|error| TargetError::Unresolved(format!("cannot resolve {host}: {error}")))?;
         let allowed = Vec::from_iter(all.into_iter().filter(|address| self.targets.allow(host, *address)));
         if allowed.is_empty() {
-            return Err(Refusal::NotAllowed(format!("the setting hooks.allow allows no address of {host}")));
+            return Err(TargetError::NotAllowed(format!("the setting hooks.allow allows no address of {host}")));
         }
         Ok(allowed)
     }
@@ -55,8 +55,8 @@ impl Receivers for Allowed {
         Box::pin(async move {
             let url = url.ok_or("invalid URL")?;
             match timeout(CHECK_TIMEOUT, self.addresses(&url)).await {
-                Ok(Err(Refusal::NotAllowed(why))) => Err(why),
-                Ok(Ok(_) | Err(Refusal::Unresolved(_))) | Err(_) => Ok(()),
+                Ok(Err(TargetError::NotAllowed(why))) => Err(why),
+                Ok(Ok(_) | Err(TargetError::Unresolved(_))) | Err(_) => Ok(()),
             }
         })
     }
@@ -65,7 +65,7 @@ impl Receivers for Allowed {
         Box::pin(async move {
             let url = HttpUrl::parse(&request.uri().to_string()).ok_or("invalid URL")?;
             let addresses = self.addresses(&url).await;
-            let addresses = addresses.map_err(|(Refusal::Unresolved(why) | Refusal::NotAllowed(why))| why)?;
+            let addresses = addresses.map_err(|(TargetError::Unresolved(why) | TargetError::NotAllowed(why))| why)?;
             let stream = connect_to_any(&addresses).await.map_err(|error| error.to_string())?;
             let mut connection = match url.is_https() {
                 true => {

@@ -17,7 +17,7 @@ use rustix::process::Signal;
 use tokio::time::{sleep, timeout};
 
 use super::feed::Updates;
-use super::health::Health;
+use super::health::HealthChecks;
 use super::init::{Forwarded, stop_skew_max};
 use super::job::Job;
 use super::run::{Arguments, Configuration, Variables};
@@ -47,7 +47,7 @@ enum End {
 }
 
 async fn supervise(arguments: &Arguments, mut feed: Feed, reporter: &Reporter) -> Result<End, Failure> {
-    let health = Health::new(&arguments.health)?;
+    let health = HealthChecks::new(&arguments.health)?;
     let mut signals = Signals::catch_unless_ignored().map_err(signals::unhandled)?;
     let mut forwarded = Forwarded::catch().map_err(signals::unhandled)?;
     let mut current =

@@ -3,6 +3,8 @@
 //! openraft queues each commit for the state machine. While that queue is full, it neither stores entries nor votes. So
 //! the queue is long, and a follower learns of further commits only as its store advances. A leader whose store hangs
 //! gives way long before the queue is full.
+//!
+//! A node whose store hangs still stores entries and votes. Its backlog waits in the log, and not in memory.
 
 use confman_core::base::limits::limits;
 use confman_core::base::{LogId, LogIndex};

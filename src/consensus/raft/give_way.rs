@@ -20,7 +20,9 @@ use tokio::sync::watch;
 use super::network::Network;
 use super::ping::{Pong, declines, large_frames_pass, ping};
 use super::state_machine::StateMachine;
-use super::succession::{Attempts, Follower, HOLD_BACK, Handicap, Handicaps, Trouble, is_fit, only_votes, successor};
+use super::succession::{
+    Attempts, CommitFault, Follower, HOLD_BACK, Handicap, Handicaps, is_fit, only_votes, successor,
+};
 use super::types::{Types, Vote};
 use super::{RaftRole, RaftStatus};
 use crate::peer::PeerTarget;
@@ -84,7 +86,7 @@ type Mark = (Option<u64>, Monotonic);
 /// The progress of one term.
 struct Progress {
     elected: Monotonic,
-    /// A trouble counts from this time on.
+    /// A fault counts from this time on.
     began: Monotonic,
     /// The oldest noticed entry that is not committed.
     uncommitted: Option<Mark>,
@@ -139,8 +141,8 @@ impl<R: AsyncRuntime> GiveWay<R> {
     pub async fn run(mut self) {
         while self.status.wait_for(|status| status.role == RaftRole::Leader).await.is_ok() {
             let vote = self.raft.metrics().borrow_watched().vote;
-            if let Some(trouble) = self.lead(vote).await {
-                self.network.succession.lock().attempts.gave_way(self.network.node, trouble, self.now());
+            if let Some(fault) = self.lead(vote).await {
+                self.network.succession.lock().attempts.gave_way(self.network.node, fault, self.now());
                 self.hold_back(self.now().after(HOLD_BACK.get())).await;
             }
         }
@@ -160,13 +162,13 @@ impl<R: AsyncRuntime> GiveWay<R> {
         (seen.state == ServerState::Leader && seen.vote == vote).then_some(seen)
     }
 
-    /// Returns the trouble for which this leader has given way, or `None` when its term has ended for another reason.
-    async fn lead(&self, vote: Vote) -> Option<Trouble> {
+    /// Returns the fault for which this leader has given way, or `None` when its term has ended for another reason.
+    async fn lead(&self, vote: Vote) -> Option<CommitFault> {
         let mut progress = Progress::new(self.now());
         loop {
             self.pause().await;
             let before = self.metrics(vote)?;
-            let Some(trouble) = self.trouble(&before, &mut progress) else {
+            let Some(fault) = self.fault(&before, &mut progress) else {
                 if self.has_complaint.swap(false, Ordering::Relaxed) {
                     progress.loses_large_frames = !self.passes_large_frames(&before).await;
                 } else {
@@ -175,40 +177,40 @@ impl<R: AsyncRuntime> GiveWay<R> {
                 continue;
             };
             let others = self.ask_others(&before).await;
-            let is_of_replication = matches!(trouble, Trouble::NoQuorum | Trouble::NoCommit);
+            let is_of_replication = matches!(fault, CommitFault::NoQuorum | CommitFault::NoCommit);
             if is_of_replication {
                 // They may have returned just now, or this process may have been frozen.
                 self.network.host.sleep(self.election_timeout_max / 2).await;
             }
             let seen = self.metrics(vote)?;
-            let is_only_slow = trouble == Trouble::NoQuorum && seen.last_quorum_acked != before.last_quorum_acked;
-            if is_only_slow || self.trouble(&seen, &mut progress) != Some(trouble) {
+            let is_only_slow = fault == CommitFault::NoQuorum && seen.last_quorum_acked != before.last_quorum_acked;
+            if is_only_slow || self.fault(&seen, &mut progress) != Some(fault) {
                 continue;
             }
             let mut fit = followers(&others, &before, &progress);
-            fit.retain(|node, it| is_fit(it.pong, self.waited(trouble, &seen, &progress, *node)));
+            fit.retain(|node, it| is_fit(it.pong, self.waited(fault, &seen, &progress, *node)));
             let successor = successor(&fit);
             let is_up_to_date = |node| fit.get(&node).is_some_and(|it| it.is_up_to_date);
             // A node whose store hangs still votes and stores entries.
-            let follows = |node| is_up_to_date(node) || (node == seen.id && trouble == Trouble::StoreHangs);
+            let follows = |node| is_up_to_date(node) || (node == seen.id && fault == CommitFault::StoreHangs);
             if !is_of_replication
                 && is_majority(&seen, follows)
                 && let Some(to) = successor.filter(|to| is_up_to_date(*to))
             {
-                tracing::warn!(to = to.0, "{trouble}: handing the leadership over");
+                tracing::warn!(to = to.0, "{fault}: handing the leadership over");
                 self.transfer(vote, to).await;
-                return Some(trouble);
+                return Some(fault);
             }
             // The silent voters may reach each other. If all are silent, they do not hear this node either.
             let may_help = |node| node != seen.id && (fit.contains_key(&node) || !others.contains_key(&node));
             let may_vote = |node| may_help(node) || others.get(&node).is_some_and(|(pong, _)| only_votes(*pong));
-            let would_follow = trouble.is_of_links() && !self.status.borrow().storage_full;
+            let would_follow = fault.is_of_links() && !self.status.borrow().storage_full;
             let may_store = |node| may_help(node) || (node == seen.id && would_follow);
             let may_be_replaced = successor.is_some() || (is_of_replication && !fit.is_empty());
             if may_be_replaced && is_majority(&seen, may_vote) && is_majority(&seen, may_store) {
-                tracing::warn!("{trouble}: pausing, so that the others can elect a leader");
+                tracing::warn!("{fault}: pausing, so that the others can elect a leader");
                 self.wait_for_successor(vote, |end| *self.network.silence.lock() = Some((vote, end))).await;
-                return Some(trouble);
+                return Some(fault);
             }
             progress.began = self.now();
             progress.loses_large_frames = false;
@@ -254,63 +256,64 @@ impl<R: AsyncRuntime> GiveWay<R> {
         }
     }
 
-    /// How long the trouble has lasted with this voter. `None` if slow disks cannot cause it.
+    /// How long the fault has lasted with this voter. `None` if slow disks cannot cause it.
     fn waited(
         &self,
-        trouble: Trouble,
+        fault: CommitFault,
         seen: &RaftMetrics<Types<R>>,
         progress: &Progress,
         voter: NodeId,
     ) -> Option<Duration> {
         let now = self.now();
-        match trouble {
-            Trouble::DiskHangs => Some(now.since(self.network.wal.busy_since().unwrap_or(now))),
-            Trouble::NoCommit => progress.uncommitted.map(|(_, since)| now.since(since.max(progress.of(voter).1))),
-            Trouble::NoQuorum => Some(seen.last_quorum_acked.map_or(now.since(progress.elected), |at| at.elapsed())),
-            Trouble::DiskFull | Trouble::StoreHangs | Trouble::LargeFrames => None,
+        match fault {
+            CommitFault::DiskHangs => Some(now.since(self.network.wal.busy_since().unwrap_or(now))),
+            CommitFault::NoCommit => progress.uncommitted.map(|(_, since)| now.since(since.max(progress.of(voter).1))),
+            CommitFault::NoQuorum => {
+                Some(seen.last_quorum_acked.map_or(now.since(progress.elected), |at| at.elapsed()))
+            }
+            CommitFault::DiskFull | CommitFault::StoreHangs | CommitFault::LargeFrames => None,
         }
     }
 
-    fn trouble(&self, seen: &RaftMetrics<Types<R>>, progress: &mut Progress) -> Option<Trouble> {
+    fn fault(&self, seen: &RaftMetrics<Types<R>>, progress: &mut Progress) -> Option<CommitFault> {
         let (Network { wal, peers, store, .. }, now) = (&*self.network, self.now());
         progress.observe(seen, now);
         let stuck = self.election_timeout_max * STUCK_AFTER.get();
         let commit_wait = stuck.max(COMMIT_WAIT_MIN.get());
-        let patience = |trouble| self.network.succession.lock().attempts.patience(trouble, now);
-        let has_lasted = |trouble, since: Monotonic, time: Duration| {
-            now.since(since.max(progress.began)) >= time * patience(trouble)
-        };
+        let patience = |fault| self.network.succession.lock().attempts.patience(fault, now);
+        let has_lasted =
+            |fault, since: Monotonic, time: Duration| now.since(since.max(progress.began)) >= time * patience(fault);
         let is_overdue = |(index, since): Mark| {
             let receives = |node| {
                 let (matched, at) = progress.of(node);
                 matched >= index || now.since(at.max(peers.transfers(node).to_peer.unwrap_or(at))) < commit_wait / 2
             };
             let factor = if is_majority(seen, receives) { SLOW_FACTOR.get() } else { 1 };
-            has_lasted(Trouble::NoCommit, since, commit_wait * factor)
+            has_lasted(CommitFault::NoCommit, since, commit_wait * factor)
         };
-        let lease = self.election_timeout_max * patience(Trouble::NoQuorum);
+        let lease = self.election_timeout_max * patience(CommitFault::NoQuorum);
         let has_lease = seen.last_quorum_acked.is_some_and(|at| at.elapsed() < lease);
         // Apply also waits for the log, for disk space, and while a store is opened again.
         let store_hangs = progress.applied.is_some_and(|(_, since)| {
             let factor = if store.wait(now) >= commit_wait { 1 } else { SLOW_FACTOR.get() };
-            has_lasted(Trouble::StoreHangs, since, commit_wait * factor)
+            has_lasted(CommitFault::StoreHangs, since, commit_wait * factor)
         });
         // The first loss of large frames counts at once.
-        let waits_for_large_frames = commit_wait * (patience(Trouble::LargeFrames) - 1);
+        let waits_for_large_frames = commit_wait * (patience(CommitFault::LargeFrames) - 1);
         if !is_majority(seen, |node| node != seen.id) {
-            store_hangs.then_some(Trouble::StoreHangs)
-        } else if wal.busy_since().is_some_and(|since| has_lasted(Trouble::DiskHangs, since, stuck)) {
-            Some(Trouble::DiskHangs)
+            store_hangs.then_some(CommitFault::StoreHangs)
+        } else if wal.busy_since().is_some_and(|since| has_lasted(CommitFault::DiskHangs, since, stuck)) {
+            Some(CommitFault::DiskHangs)
         } else if progress.uncommitted.is_some_and(is_overdue) {
-            Some(Trouble::NoCommit)
-        } else if !has_lease && has_lasted(Trouble::NoQuorum, progress.began, self.election_timeout_max) {
-            Some(Trouble::NoQuorum)
+            Some(CommitFault::NoCommit)
+        } else if !has_lease && has_lasted(CommitFault::NoQuorum, progress.began, self.election_timeout_max) {
+            Some(CommitFault::NoQuorum)
         } else if progress.loses_large_frames && now.since(progress.elected) >= waits_for_large_frames {
-            Some(Trouble::LargeFrames)
-        } else if self.status.borrow().storage_full && has_lasted(Trouble::DiskFull, progress.began, stuck) {
-            Some(Trouble::DiskFull)
+            Some(CommitFault::LargeFrames)
+        } else if self.status.borrow().storage_full && has_lasted(CommitFault::DiskFull, progress.began, stuck) {
+            Some(CommitFault::DiskFull)
         } else {
-            store_hangs.then_some(Trouble::StoreHangs)
+            store_hangs.then_some(CommitFault::StoreHangs)
         }
     }
 

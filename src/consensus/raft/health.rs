@@ -2,6 +2,9 @@
 //!
 //! Heartbeats do not wait for disks. So a leader asks the members whose entries are late. That tells a slow disk, for
 //! which it must wait, from a lost frame, which it must send again.
+//!
+//! A response to an append confirms the log only up to the end of its own request, and a heartbeat ends at an entry that is
+//! already durable. So it means the same to leaders of all versions.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -37,7 +40,7 @@ limits! {
 
 /// What a replica reports about its storage.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Health {
+pub(super) struct StorageState {
     /// The time of the last complete sync of the log.
     pub last_sync_ms: u32,
     /// How long the current write to the log has taken so far.
@@ -47,12 +50,12 @@ pub(super) struct Health {
     pub is_full: bool,
 }
 
-impl Health {
+impl StorageState {
     /// The health of the replica on this node.
-    pub fn of(network: &Network, status: &RaftStatus) -> Health {
+    pub fn of(network: &Network, status: &RaftStatus) -> StorageState {
         let now = network.host.clock.now();
         let ms = |time: Duration| u32::try_from(time.as_millis()).unwrap_or(u32::MAX);
-        Health {
+        StorageState {
             last_sync_ms: ms(network.wal.last_sync_time()),
             log_wait_ms: ms(now.since(network.wal.busy_since().unwrap_or(now))),
             store_wait_ms: ms(network.store.wait(now)),
@@ -135,6 +138,6 @@ pub(super) async fn watch_followers<R: AsyncRuntime>(
 /// The node and the time of its syncs, if it says that they are slow.
 async fn slow_disk(network: &Network, to: PeerTarget) -> Option<(NodeId, Duration)> {
     let deadline = network.host.clock.now().after(PING_DEADLINE.get() + network.peers.round_trip(to.node));
-    let Pong::Health(health) = ping(&network.peers, &to, network.group, deadline).await? else { return None };
+    let Pong::StorageState(health) = ping(&network.peers, &to, network.group, deadline).await? else { return None };
     (health.sync_time() >= SLOW_SYNC.get()).then(|| (to.node, health.sync_time().min(SYNC_MAX.get())))
 }

@@ -1,3 +1,6 @@
+//! `save_vote` and `truncate_after` return when everything before them is synced too. The committed id needs no sync of its own,
+//! and Raft does not wait for a purge.
+
 use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, RangeBounds};

@@ -382,7 +382,7 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         }
         let to = PeerTarget { node, address: member.peer.clone() };
         let pong = ping(&self.peers, &to, self.group, self.host.clock.now().after(self.election_timeout_max)).await;
-        matches!(pong, Some(Pong::Health(health)) if health.log_overdue() >= HANGS_AFTER.get())
+        matches!(pong, Some(Pong::StorageState(health)) if health.log_overdue() >= HANGS_AFTER.get())
     }
 
     /// The nodes among these that respond to a heartbeat sent after this call.

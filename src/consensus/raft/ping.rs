@@ -11,7 +11,7 @@ use confman_core::host::Host;
 use futures_util::future::join_all;
 
 use super::codec;
-use super::health::Health;
+use super::health::StorageState;
 use crate::peer::{FrameKind, Lane, PeerError, PeerHandle, PeerTarget};
 
 limits! {
@@ -21,7 +21,7 @@ limits! {
 }
 
 const PING: &[u8] = b"?";
-/// Asks for the [`Health`].
+/// Asks for the [`StorageState`].
 const HEALTH: &[u8] = b"?h";
 /// Asks whether the replica has given way a short time ago.
 pub(super) const WILL_LEAD: &[u8] = b"?l";
@@ -32,7 +32,7 @@ const DECLINES: &[u8] = b"!l";
 pub(super) enum Pong {
     /// The node has no replica, or its response is invalid.
     Unfit,
-    Health(Health),
+    StorageState(StorageState),
 }
 
 /// Whether the body of a probe is that of a ping, which [`RaftServer`](super::RaftServer) answers.
@@ -41,14 +41,14 @@ pub fn is_ping(body: &[u8]) -> bool {
 }
 
 /// The response to a ping. A large one is sent back.
-pub(super) fn answer(ping: Bytes, health: Health) -> Bytes {
+pub(super) fn answer(ping: Bytes, health: StorageState) -> Bytes {
     if ping == HEALTH { codec::encode(&health) } else { ping }
 }
 
 /// `None` if the node does not respond.
 pub(super) async fn ping(peers: &PeerHandle, to: &PeerTarget, group: GroupId, deadline: Monotonic) -> Option<Pong> {
     match peers.call(to, Lane::Control, group, FrameKind::Probe, Bytes::from_static(HEALTH), deadline).await {
-        Ok(body) => Some(codec::decode(&body).map_or(Pong::Unfit, Pong::Health)),
+        Ok(body) => Some(codec::decode(&body).map_or(Pong::Unfit, Pong::StorageState)),
         Err(PeerError::Remote(_)) => Some(Pong::Unfit),
         Err(_) => None,
     }

@@ -6,6 +6,8 @@
 //! Reads are served in rounds, one at a time. A round serves all reads that were requested before it began. Reads
 //! requested during a round wait for the next one: the index of the current round may be older than a write that was
 //! acknowledged before the read was requested.
+//!
+//! While many clients read, a round waits up to 2 ms for half of them.
 
 use std::future::poll_fn;
 use std::pin::pin;

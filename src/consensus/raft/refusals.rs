@@ -19,17 +19,17 @@ limits! {
 }
 
 #[derive(Clone, Copy)]
-struct Refusal {
+struct Shortage {
     at: Monotonic,
     free_bytes: u64,
 }
 
 /// Whether a follower has refused the last large append for lack of space.
 #[derive(Default)]
-pub(super) struct LastRefusal(Mutex<Option<Refusal>>);
+pub(super) struct LastRefusal(Mutex<Option<Shortage>>);
 
 impl LastRefusal {
-    fn lock(&self) -> MutexGuard<'_, Option<Refusal>> {
+    fn lock(&self) -> MutexGuard<'_, Option<Shortage>> {
         self.0.lock().expect("no holder of this lock can panic")
     }
 }
@@ -46,6 +46,6 @@ pub(super) async fn append<R: AsyncRuntime>(client: &Client<R>, body: Bytes) -> 
     let response = client.append(body).await;
     let is_refused = response.as_ref().is_err_and(|error| error.to_string().contains(REFUSAL));
     let free_bytes = if is_refused { shortage().await } else { None };
-    *client.last_refusal.lock() = free_bytes.map(|free_bytes| Refusal { at: client.host.clock.now(), free_bytes });
+    *client.last_refusal.lock() = free_bytes.map(|free_bytes| Shortage { at: client.host.clock.now(), free_bytes });
     response
 }

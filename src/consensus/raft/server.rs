@@ -16,7 +16,7 @@ use tokio::sync::{Mutex, watch};
 use super::age::Ageing;
 use super::apply_queue::admitted_commit;
 use super::codec::{self, Coded};
-use super::health::Health;
+use super::health::StorageState;
 use super::network::{ChunkResponse, Network, SnapshotChunk};
 use super::read_index::ReadIndexHandle;
 use super::reserve::{self, Reserve};
@@ -108,7 +108,7 @@ impl<R: AsyncRuntime> Serve for Server<R> {
                     let Network { node, succession, .. } = &*self.network;
                     Ok(ping::answer_will_lead(succession.lock().attempts.is_barred(*node, self.host.clock.now())))
                 }
-                FrameKind::Probe => Ok(ping::answer(body, Health::of(&self.network, &self.status.borrow()))),
+                FrameKind::Probe => Ok(ping::answer(body, StorageState::of(&self.network, &self.status.borrow()))),
                 FrameKind::Vote | FrameKind::PreVote | FrameKind::TransferLeader if !(self.may_vote)() => {
                     Err("this replica does not vote until it has the state of its group".to_owned())
                 }

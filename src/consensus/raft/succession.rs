@@ -1,6 +1,6 @@
 //! Decides when a leader should go, and to whom. `give_way.rs` observes and acts.
 //!
-//! A leader goes if it cannot commit ([`Trouble`]). One that commits goes only to a voter with a smaller [`Handicap`]
+//! A leader goes if it cannot commit ([`CommitFault`]). One that commits goes only to a voter with a smaller [`Handicap`]
 //! that can commit too. Each node remembers the attempts that have not helped, and waits longer before the next one.
 
 use std::collections::BTreeMap;
@@ -17,9 +17,9 @@ limits! {
     pub(super) HOLD_BACK: Duration = Duration::from_secs(60);
     /// The limit of the factor by which it waits longer before it gives way again...
     PATIENCE_MAX: u32 = 4;
-    /// ...and the limit if the same trouble keeps coming back, as it does if all nodes have it.
+    /// ...and the limit if the same fault keeps coming back, as it does if all nodes have it.
     REPEATED_PATIENCE_MAX: u32 = 32;
-    /// A trouble comes back if it does so within this time.
+    /// A fault comes back if it does so within this time.
     REPEAT_WITHIN: Duration = Duration::from_secs(600);
     /// A voter that has not kept the leadership gets no handover for `HOLD_BACK`. Each repeat multiplies that time.
     BAR_FACTOR: u32 = 4;
@@ -30,7 +30,7 @@ limits! {
 
 /// Why a leader cannot commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(super) enum Trouble {
+pub(super) enum CommitFault {
     #[error("the disk of this node hangs")]
     DiskHangs,
     #[error("the disk of this node is nearly full")]
@@ -45,10 +45,10 @@ pub(super) enum Trouble {
     LargeFrames,
 }
 
-impl Trouble {
+impl CommitFault {
     /// Whether the leader may well store the entries of another one.
     pub fn is_of_links(self) -> bool {
-        matches!(self, Trouble::NoQuorum | Trouble::NoCommit | Trouble::LargeFrames)
+        matches!(self, CommitFault::NoQuorum | CommitFault::NoCommit | CommitFault::LargeFrames)
     }
 }
 
@@ -97,17 +97,17 @@ impl Handicaps {
     }
 }
 
-/// Whether a voter would store the entries of another leader. `waited` is how long the trouble has lasted with this voter,
+/// Whether a voter would store the entries of another leader. `waited` is how long the fault has lasted with this voter,
 /// if slow disks can cause it. So a slow majority keeps its leader.
 pub(super) fn is_fit(pong: Pong, waited: Option<Duration>) -> bool {
-    let Pong::Health(health) = pong else { return false };
+    let Pong::StorageState(health) = pong else { return false };
     let explains = |waited: Duration| health.sync_time() >= SLOW_SYNC.get().max(waited / SYNCS_PER_WAIT.get());
     !health.is_full && health.log_overdue() < SLOW_SYNC.get() && !waited.is_some_and(explains)
 }
 
 /// Whether a voter has a full disk that works. It takes part in an election, and may store no entries afterwards.
 pub(super) fn only_votes(pong: Pong) -> bool {
-    matches!(pong, Pong::Health(health) if health.is_full && health.log_overdue() < SLOW_SYNC.get())
+    matches!(pong, Pong::StorageState(health) if health.is_full && health.log_overdue() < SLOW_SYNC.get())
 }
 
 /// What a leader knows about a fit voter.
@@ -123,7 +123,7 @@ pub(super) struct Follower {
 
 impl Follower {
     pub fn can_lead(&self) -> bool {
-        !matches!(self.pong, Pong::Health(health) if health.store_hangs())
+        !matches!(self.pong, Pong::StorageState(health) if health.store_hangs())
     }
 }
 
@@ -144,7 +144,7 @@ struct Bar {
 #[derive(Clone, Copy)]
 struct Setback {
     at: Monotonic,
-    trouble: Trouble,
+    fault: CommitFault,
     patience: u32,
 }
 
@@ -157,21 +157,21 @@ pub(super) struct Attempts {
 }
 
 impl Attempts {
-    /// The factor by which a trouble must last longer than usual.
-    pub fn patience(&self, trouble: Trouble, now: Monotonic) -> u32 {
+    /// The factor by which a fault must last longer than usual.
+    pub fn patience(&self, fault: CommitFault, now: Monotonic) -> u32 {
         match self.setback {
-            Some(last) if last.trouble == trouble && now.since(last.at) < REPEAT_WITHIN.get() => last.patience,
+            Some(last) if last.fault == fault && now.since(last.at) < REPEAT_WITHIN.get() => last.patience,
             Some(last) if now.since(last.at) < HOLD_BACK.get() => last.patience.min(PATIENCE_MAX.get()),
             _ => 1,
         }
     }
 
     /// Records that this node, `own`, has given way.
-    pub fn gave_way(&mut self, own: NodeId, trouble: Trouble, now: Monotonic) {
-        let is_repeat = self.setback.is_some_and(|last| last.trouble == trouble);
+    pub fn gave_way(&mut self, own: NodeId, fault: CommitFault, now: Monotonic) {
+        let is_repeat = self.setback.is_some_and(|last| last.fault == fault);
         let patience_max = if is_repeat { REPEATED_PATIENCE_MAX.get() } else { PATIENCE_MAX.get() };
-        let patience = patience_max.min(self.patience(trouble, now) * 2);
-        self.setback = Some(Setback { at: now, trouble, patience });
+        let patience = patience_max.min(self.patience(fault, now) * 2);
+        self.setback = Some(Setback { at: now, fault, patience });
         self.bar(own, now);
     }
 
@@ -201,7 +201,7 @@ impl Attempts {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::raft::health::Health;
+    use crate::raft::health::StorageState;
 
     fn at(seconds: u64) -> Monotonic {
         Monotonic::default().after(Duration::from_secs(seconds))
@@ -226,8 +226,9 @@ mod tests {
     #[test]
     fn only_the_same_trouble_makes_a_leader_very_patient() {
         let mut attempts = Attempts::default();
-        (0..8).for_each(|round| attempts.gave_way(NodeId(1), Trouble::NoCommit, at(round * 100)));
-        let patience = |second| [Trouble::NoCommit, Trouble::DiskHangs].map(|it| attempts.patience(it, at(second)));
+        (0..8).for_each(|round| attempts.gave_way(NodeId(1), CommitFault::NoCommit, at(round * 100)));
+        let patience =
+            |second| [CommitFault::NoCommit, CommitFault::DiskHangs].map(|it| attempts.patience(it, at(second)));
         assert_eq!([701, 800, 1_300].map(patience), [[32, 4], [32, 1], [1, 1]]);
         assert!(attempts.is_barred(NodeId(1), at(900)));
     }
@@ -235,8 +236,8 @@ mod tests {
     #[test]
     fn two_steps_of_one_incident_count_once() {
         let mut attempts = Attempts::default();
-        attempts.gave_way(NodeId(1), Trouble::DiskHangs, at(0));
-        attempts.gave_way(NodeId(1), Trouble::NoQuorum, at(6));
+        attempts.gave_way(NodeId(1), CommitFault::DiskHangs, at(0));
+        attempts.gave_way(NodeId(1), CommitFault::NoQuorum, at(6));
         assert_eq!([65, 66].map(|second| attempts.is_barred(NodeId(1), at(second))), [true, false]);
     }
 
@@ -257,7 +258,7 @@ mod tests {
 
         let follower =
             |pong, declines, matched| Follower { pong, declines, is_up_to_date: true, matched: Some(matched) };
-        let healthy = Pong::Health(Health::default());
+        let healthy = Pong::StorageState(StorageState::default());
         let mut fit =
             BTreeMap::from([(NodeId(2), follower(healthy, false, 7)), (NodeId(3), follower(healthy, false, 8))]);
         assert_eq!(successor(&fit), Some(NodeId(3)));

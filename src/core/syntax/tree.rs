@@ -8,7 +8,7 @@ use std::rc::Rc;
 
 use saphyr_parser::{Event, Parser, ScalarStyle, Tag};
 
-use super::yaml::{Refusal, parseable};
+use super::yaml::{ParseError, parseable};
 
 /// Maximum number of nodes that aliases add.
 const ADDED_NODES_MAX: usize = 1_000_000;
@@ -100,8 +100,8 @@ impl Builder {
     pub fn documents(&mut self, text: &str) -> Result<Vec<Rc<Node>>, Error> {
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
         let text = parseable(text).map_err(|refusal| match refusal {
-            Refusal::Invalid(error) => Error::Invalid(error.line, error.what),
-            Refusal::TooDense(what) => Error::TooDense(what),
+            ParseError::Invalid(error) => Error::Invalid(error.line, error.what),
+            ParseError::TooDense(what) => Error::TooDense(what),
         })?;
         let (mut documents, mut open) = (Vec::new(), Vec::<Open>::new());
         let mut anchors = BTreeMap::<usize, (Rc<Node>, Size)>::new();

@@ -17,34 +17,34 @@ const TAG_DIRECTIVE_BYTES_MAX: usize = 256;
 /// there.
 pub fn parseable_yaml(text: &str) -> Result<Cow<'_, str>, InvalidValue> {
     parseable(text).map_err(|refusal| match refusal {
-        Refusal::Invalid(invalid) => invalid,
-        Refusal::TooDense(what) => InvalidValue { line: 1, column: 1, what },
+        ParseError::Invalid(invalid) => invalid,
+        ParseError::TooDense(what) => InvalidValue { line: 1, column: 1, what },
     })
 }
 
 /// Why a text is not parsed.
-pub(super) enum Refusal {
+pub(super) enum ParseError {
     Invalid(InvalidValue),
     TooDense(String),
 }
 
 /// Like [`parseable_yaml`], and tells the causes apart.
-pub(super) fn parseable(text: &str) -> Result<Cow<'_, str>, Refusal> {
+pub(super) fn parseable(text: &str) -> Result<Cow<'_, str>, ParseError> {
     let is_long_directive =
         |line: &str| line.len() > TAG_DIRECTIVE_BYTES_MAX && line.trim_start_matches('\u{feff}').starts_with("%TAG");
     if let Some(index) = text.split('\n').position(|line| line.split('\r').any(is_long_directive)) {
         let what = format!("a %TAG directive has more than {TAG_DIRECTIVE_BYTES_MAX} bytes");
-        return Err(Refusal::Invalid(InvalidValue { line: index + 1, column: 1, what }));
+        return Err(ParseError::Invalid(InvalidValue { line: index + 1, column: 1, what }));
     }
-    let first_error = |parsed: &str| first_error(text, parsed).map_err(Refusal::TooDense);
+    let first_error = |parsed: &str| first_error(text, parsed).map_err(ParseError::TooDense);
     let Some(error) = first_error(text)? else { return Ok(Cow::Borrowed(text)) };
     // It says the first only within brackets: elsewhere less indentation ends what was before.
     let is_indentation = matches!(error.info(), "invalid indentation" | "invalid indentation in flow construct");
     let Some(indented) = is_indentation.then(|| brackets::indent(text)).flatten() else {
-        return Err(Refusal::Invalid(invalid(text, text, *error.marker(), error.info().to_owned())));
+        return Err(ParseError::Invalid(invalid(text, text, *error.marker(), error.info().to_owned())));
     };
     match first_error(&indented)? {
-        Some(error) => Err(Refusal::Invalid(invalid(text, &indented, *error.marker(), error.info().to_owned()))),
+        Some(error) => Err(ParseError::Invalid(invalid(text, &indented, *error.marker(), error.info().to_owned()))),
         None => Ok(Cow::Owned(indented)),
     }
 }

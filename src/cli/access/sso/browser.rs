@@ -14,7 +14,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::pkce::Pkce;
-use super::provider::{Metadata, Parameters, Provider, ProviderError, Refusal, shown};
+use super::provider::{ErrorResponse, Metadata, Parameters, Provider, ProviderError, shown};
 use super::tokens::Issued;
 use crate::access::secrets;
 use crate::connection::variable;
@@ -166,7 +166,8 @@ fn code<'a>(query: &'a Query, state: &str, metadata: &Metadata) -> Result<&'a st
         return Err(Failure::refused(format!("the browser has returned from another issuer: {}", shown(issuer))));
     }
     if let Some(error) = query.get("error") {
-        let refusal = Refusal { error: error.clone(), error_description: query.get("error_description").cloned() };
+        let refusal =
+            ErrorResponse { error: error.clone(), error_description: query.get("error_description").cloned() };
         return Err(ProviderError::Refused(refusal).into());
     }
     if metadata.authorization_response_iss_parameter_supported && !query.contains_key("iss") {

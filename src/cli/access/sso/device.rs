@@ -85,7 +85,7 @@ async fn poll<T>(
 
 #[cfg(test)]
 mod tests {
-    use super::super::provider::Refusal;
+    use super::super::provider::ErrorResponse;
     use super::*;
 
     /// The times of the polls in seconds, and the error. The last response is repeated.
@@ -104,7 +104,9 @@ mod tests {
             match responses[times.len().min(responses.len()) - 1] {
                 "ok" => Ok(()),
                 "down" => Err(ProviderError::Unavailable("down".to_owned())),
-                error => Err(ProviderError::Refused(Refusal { error: error.to_owned(), error_description: None })),
+                error => {
+                    Err(ProviderError::Refused(ErrorResponse { error: error.to_owned(), error_description: None }))
+                }
             }
         };
         let error = poll(&authorization, ask).await.err().map(|failure| failure.what);

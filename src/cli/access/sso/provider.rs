@@ -50,12 +50,12 @@ pub(super) struct Metadata {
 pub(super) enum ProviderError {
     /// The provider is away, or something else has responded. Try again later.
     Unavailable(String),
-    Refused(Refusal),
+    Refused(ErrorResponse),
 }
 
 /// An error response (RFC 6749, section 5.2).
 #[derive(Deserialize)]
-pub(super) struct Refusal {
+pub(super) struct ErrorResponse {
     pub error: String,
     pub error_description: Option<String>,
 }
@@ -118,7 +118,7 @@ impl Provider {
             return Ok(body);
         }
         let is_refusal = head.status.is_client_error() && head.status != StatusCode::TOO_MANY_REQUESTS;
-        match (serde_json::from_slice::<Refusal>(&body), form) {
+        match (serde_json::from_slice::<ErrorResponse>(&body), form) {
             (Ok(refusal), Some(form)) if is_refusal => Err(ProviderError::Refused(refusal.without_secrets(form))),
             _ => Err(unavailable(url, &format!("status {}", head.status.as_u16()))),
         }
@@ -168,12 +168,12 @@ pub(super) fn shown(text: &str) -> String {
     output::harmless(&output::one_line(&short))
 }
 
-impl Refusal {
+impl ErrorResponse {
     /// Some providers quote what they refuse.
-    fn without_secrets(self, form: &Parameters<'_>) -> Refusal {
+    fn without_secrets(self, form: &Parameters<'_>) -> ErrorResponse {
         let secrets = form.iter().filter(|(name, value)| SECRET_PARAMETERS.contains(name) && !value.is_empty());
         let masked = |text: String| secrets.clone().fold(text, |text, (_, secret)| text.replace(secret, "(secret)"));
-        Refusal { error: masked(self.error), error_description: self.error_description.map(masked) }
+        ErrorResponse { error: masked(self.error), error_description: self.error_description.map(masked) }
     }
 
     pub fn text(&self) -> String {
@@ -224,7 +224,7 @@ mod tests {
     #[test]
     fn a_refusal_is_one_short_line_without_secrets() {
         let text = |description: &str| {
-            let refusal = Refusal { error: "invalid_grant".into(), error_description: Some(description.into()) };
+            let refusal = ErrorResponse { error: "invalid_grant".into(), error_description: Some(description.into()) };
             refusal.without_secrets(&[("grant_type", "refresh_token"), ("refresh_token", "s3cr3t")]).text()
         };
         assert_eq!(text("bad refresh_token s3cr3t\n\x1b[2J"), r"invalid_grant: bad refresh_token (secret)\n\u{1b}[2J");

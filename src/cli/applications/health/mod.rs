@@ -55,19 +55,19 @@ impl HealthOptions {
 
 /// The health checks of one application.
 #[derive(Clone)]
-pub(super) struct Health {
+pub(super) struct HealthChecks {
     options: HealthOptions,
     tls: Option<ClientTls>,
     history: Arc<Mutex<History>>,
 }
 
-impl Health {
-    pub fn new(options: &HealthOptions) -> Result<Health, Failure> {
+impl HealthChecks {
+    pub fn new(options: &HealthOptions) -> Result<HealthChecks, Failure> {
         let trust = |file| ClientTls::new(&TlsOptions { authority: Some(file), ..TlsOptions::default() });
         let tls = options.health_ca.clone().map(trust).transpose();
         let tls = tls.map_err(|error| Failure::invalid(format!("--health-ca: {error}")))?;
         let history = History::new(options.health_grace, Instant::now());
-        Ok(Health { options: options.clone(), tls, history: Arc::new(Mutex::new(history)) })
+        Ok(HealthChecks { options: options.clone(), tls, history: Arc::new(Mutex::new(history)) })
     }
 
     /// Judges an application that has just got new values. The command of `--health` gets these variables.

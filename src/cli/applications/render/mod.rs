@@ -27,7 +27,7 @@ use self::commands::{Commands, Stop};
 use self::content::Recipe;
 use self::renderer::Renderer;
 use super::feed::FeedOptions;
-use super::health::{Health, HealthOptions};
+use super::health::{HealthChecks, HealthOptions};
 use super::shell;
 use crate::bulk::formats::LayoutOptions;
 use crate::connection::ReadOptions;
@@ -96,7 +96,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
     arguments.validate()?;
     let recipe = Recipe::new(arguments)?;
-    let health = Health::new(&arguments.health)?;
+    let health = HealthChecks::new(&arguments.health)?;
     arguments.options.run_indefinitely(async |client| {
         let commands = Commands::new(arguments.watch)?;
         let feed = arguments.source.feed_of(&client, arguments.entry.as_deref(), arguments.watch)?;

@@ -10,7 +10,7 @@ use super::commands::{Commands, Stop};
 use super::content::{Content, Recipe};
 use super::file::OutFile;
 use crate::applications::feed::{self, Updates, keep};
-use crate::applications::health::Health;
+use crate::applications::health::HealthChecks;
 use crate::applications::init::reap_orphans;
 use crate::applications::run::Variables;
 use crate::{Failure, output};
@@ -23,7 +23,7 @@ pub(super) struct Renderer<'a> {
     recipe: Recipe,
     file: OutFile<'a>,
     commands: Commands,
-    health: Health,
+    health: HealthChecks,
     reporter: Reporter,
     /// The content that the file still has to get.
     unwritten: Option<Rendered>,
@@ -45,7 +45,7 @@ impl<'a> Renderer<'a> {
         arguments: &'a Arguments,
         recipe: Recipe,
         commands: Commands,
-        health: Health,
+        health: HealthChecks,
         reporter: Reporter,
     ) -> Renderer<'a> {
         if arguments.health.has_check() {

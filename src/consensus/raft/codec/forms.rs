@@ -18,13 +18,13 @@ use openraft::{AsyncRuntime, EntryPayload};
 use serde::{Deserialize, Serialize};
 
 use super::{Coded, Plain, read, write};
-use crate::raft::health::Health;
+use crate::raft::health::StorageState;
 use crate::raft::network::{ChunkResponse, SnapshotChunk};
 use crate::raft::read_index::{ReadIndexRequest, ReadIndexResponse};
 use crate::raft::status::Member;
 use crate::raft::types::{self, AppendResponse, LeaderId, Payload, RaftEntry, Types, log_id_of, raft_log_id};
 
-impl Plain for Health {}
+impl Plain for StorageState {}
 impl Plain for SnapshotChunk {}
 impl Plain for ChunkResponse {}
 impl Plain for ReadIndexRequest {}
@@ -362,7 +362,7 @@ mod pinned {
             pins.check::<VoteRequestForm>("VoteRequest");
             pins.check::<VoteResponseForm>("VoteResponse");
             pins.check::<TransferRequestForm>("TransferRequest");
-            pins.check::<Health>("Health");
+            pins.check::<StorageState>("Health");
             pins.check::<SnapshotChunk>("SnapshotChunk");
             pins.check::<ChunkResponse>("ChunkResponse");
             pins.check::<ReadIndexRequest>("ReadIndexRequest");

@@ -12,7 +12,7 @@ use crate::model::{
     Shortcut, View,
 };
 
-pub(super) type Refusal<V> = Result<Option<Outcome>, <V as View>::Error>;
+pub(super) type Checked<V> = Result<Option<Outcome>, <V as View>::Error>;
 
 fn conflict<E>(why: String) -> Result<Option<Outcome>, E> {
     Ok(Some(Denial::Inheritance(why).into()))
@@ -20,7 +20,7 @@ fn conflict<E>(why: String) -> Result<Option<Outcome>, E> {
 
 impl<V: View> Transition<'_, V> {
     /// Replaces the parents of a namespace in the rows that lead to it, or returns why that is refused.
-    pub(super) fn reparent(&mut self, namespace: &Namespace, old: &[Namespace], new: &[Namespace]) -> Refusal<V> {
+    pub(super) fn reparent(&mut self, namespace: &Namespace, old: &[Namespace], new: &[Namespace]) -> Checked<V> {
         if old == new {
             return Ok(None);
         }
@@ -65,7 +65,7 @@ impl<V: View> Transition<'_, V> {
         Ok(None)
     }
 
-    fn refused_parents(&self, namespace: &Namespace, parents: &[Namespace], policies: &Policies) -> Refusal<V> {
+    fn refused_parents(&self, namespace: &Namespace, parents: &[Namespace], policies: &Policies) -> Checked<V> {
         if parents.len() > PARENTS_MAX {
             return conflict(format!("a namespace has at most {PARENTS_MAX} parents"));
         }
@@ -89,7 +89,7 @@ impl<V: View> Transition<'_, V> {
     }
 
     /// The outcome of deleting a namespace that others inherit from.
-    pub(super) fn refused_as_parent(&self, namespace: &Namespace) -> Refusal<V> {
+    pub(super) fn refused_as_parent(&self, namespace: &Namespace) -> Checked<V> {
         let Some(child) = Inheritance::children_of(self.view, namespace, 1)?.pop() else { return Ok(None) };
         conflict(format!("{} inherits from {namespace}. Change its parents first", self.named(&child)))
     }
@@ -122,7 +122,7 @@ impl<V: View> Transition<'_, V> {
 
     /// Passes the rules of a policy on to the ancestors of its namespaces, or returns why it is refused. `None` deletes
     /// the policy.
-    pub(super) fn inherit_policy(&mut self, prefix: &Namespace, record: Option<&Record>) -> Refusal<V> {
+    pub(super) fn inherit_policy(&mut self, prefix: &Namespace, record: Option<&Record>) -> Checked<V> {
         let policy = record.map(|record| Policy { schemas: BTreeMap::new(), required: None, ..record.body() });
         let policies = |namespace: &Namespace| {
             let mut all = Policies::above(self.view, [namespace])?;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Transition;
-use super::inheritance::Refusal;
+use super::inheritance::Checked;
 use crate::base::Level;
 use crate::model::makers::{MAKERS_MAX, Makers, Party, add};
 use crate::model::resource::encode;
@@ -56,7 +56,7 @@ impl<V: View> Transition<'_, V> {
     }
 
     /// Records that the actor has made a key or a grant with these grants. `kept` are its earlier makers that remain.
-    pub(super) fn record_makers(&mut self, id: ResourceId, grants: &Grants, kept: Vec<Maker>) -> Refusal<V> {
+    pub(super) fn record_makers(&mut self, id: ResourceId, grants: &Grants, kept: Vec<Maker>) -> Checked<V> {
         if !self.has_makers() {
             return Ok(None);
         }

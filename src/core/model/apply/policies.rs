@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::slice::from_ref;
 
 use super::Transition;
-use super::inheritance::Refusal;
+use super::inheritance::Checked;
 use crate::base::LogId;
 use crate::model::inheritance::{descendants_of, lineage, parents_of};
 use crate::model::{
@@ -104,7 +104,7 @@ impl<V: View> Transition<'_, V> {
     }
 
     /// The outcome if these operations delete a required key, or [`Self::refused_values`].
-    pub(super) fn refused_ops(&self, ops: &[TxnOp], source: Option<LogId>) -> Refusal<V> {
+    pub(super) fn refused_ops(&self, ops: &[TxnOp], source: Option<LogId>) -> Checked<V> {
         let is_set = |op: &TxnOp| matches!(op, TxnOp::Set { .. });
         if !ops.iter().all(is_set)
             && let Some(refusal) = self.refused_deletes(&ops.iter().map(|op| (op.name(), is_set(op))).collect())?
@@ -115,7 +115,7 @@ impl<V: View> Transition<'_, V> {
     }
 
     /// The outcome if the values of these operations are not known to satisfy their schemas.
-    pub(super) fn refused_values(&self, ops: &[TxnOp], source: Option<LogId>) -> Refusal<V> {
+    pub(super) fn refused_values(&self, ops: &[TxnOp], source: Option<LogId>) -> Checked<V> {
         if ops.iter().any(|op| matches!(op, TxnOp::Set { content, .. } if content.is_erased())) {
             return Ok(Some(Denial::change_conflict("one of the values was erased. Propose a new change").into()));
         }
@@ -124,7 +124,7 @@ impl<V: View> Transition<'_, V> {
         self.refused_by_schemas(above, &sets, source)
     }
 
-    fn refused_by_schemas(&self, above: Policies, names: &[(&Namespace, &Key)], source: Option<LogId>) -> Refusal<V> {
+    fn refused_by_schemas(&self, above: Policies, names: &[(&Namespace, &Key)], source: Option<LogId>) -> Checked<V> {
         let schemas = SchemaPolicies::of_entries(self.view, above, names)?;
         Ok(if schemas.is_empty() { None } else { self.verdict(&schemas, source)? })
     }
@@ -148,7 +148,7 @@ impl<V: View> Transition<'_, V> {
 
     /// The outcome of a policy or of parents, unless all entries that they bring under schemas were checked. With
     /// [`Outcome::None`], the node of the request checks all of them again.
-    pub(super) fn refused_by_new_checks(&self) -> Refusal<V> {
+    pub(super) fn refused_by_new_checks(&self) -> Checked<V> {
         let write = &self.command.write;
         let Some((checked, Some(at))) = write.checked().filter(|_| self.has_teams()).map(|it| (it, it.source)) else {
             return Ok(None);
@@ -161,7 +161,7 @@ impl<V: View> Transition<'_, V> {
         }
     }
 
-    fn refused_deletes(&self, written: &Written<'_>) -> Refusal<V> {
+    fn refused_deletes(&self, written: &Written<'_>) -> Checked<V> {
         let deleted = written.iter().filter(|(_, is_set)| !**is_set).map(|(name, _)| name.0);
         for namespace in BTreeSet::from_iter(deleted.filter(|_| self.has_teams())) {
             let is_deleted = |key: &Key| written.get(&(namespace, key)) == Some(&false);
@@ -172,7 +172,7 @@ impl<V: View> Transition<'_, V> {
         Ok(None)
     }
 
-    pub(super) fn refused_loss_of_parents(&self, namespace: &Namespace, parents: &[Namespace]) -> Refusal<V> {
+    pub(super) fn refused_loss_of_parents(&self, namespace: &Namespace, parents: &[Namespace]) -> Checked<V> {
         // A namespace that no longer exists lacks nothing, and it had no descendants.
         let is_deleted = self.has_repairs() && matches!(self.command.write.op, Op::DeleteNamespace { .. });
         if self.has_teams() && !is_deleted {
@@ -190,7 +190,7 @@ impl<V: View> Transition<'_, V> {
         may_go: &dyn Fn(&Key) -> bool,
         written: &Written<'_>,
         parents: Option<&[Namespace]>,
-    ) -> Refusal<V> {
+    ) -> Checked<V> {
         let required = self.required_of(namespace, may_go)?;
         if required.is_empty() {
             return Ok(None);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Transition;
-use super::inheritance::Refusal;
+use super::inheritance::Checked;
 use crate::base::Level;
 use crate::model::repair::{is_repairing_rollback, is_written_after, restores_previous_value};
 use crate::model::resource::encode;
@@ -33,7 +33,7 @@ impl<V: View> Transition<'_, V> {
     }
 
     /// The outcome of a direct write of entries that is not a repair, if these policies require stages.
-    pub(super) fn refused_without_stages(&mut self, policies: &Policies) -> Refusal<V> {
+    pub(super) fn refused_without_stages(&mut self, policies: &Policies) -> Checked<V> {
         let mut verdict = None;
         if let Op::Rollback { namespace, key, revision } = &self.command.write.op
             && policies.require_stages()

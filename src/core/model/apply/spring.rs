@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Transition;
-use super::inheritance::Refusal;
+use super::inheritance::Checked;
 use crate::base::{GroupId, Level};
 use crate::model::inheritance::descendants_of;
 use crate::model::resource::encode;
@@ -19,7 +19,7 @@ impl<V: View> Transition<'_, V> {
     pub(super) fn refused_as_weak_source<'n>(
         &mut self,
         written: impl IntoIterator<Item = &'n Namespace>,
-    ) -> Refusal<V> {
+    ) -> Checked<V> {
         let findings = self.command.write.findings.as_deref();
         let mode = findings.map(|found| found.spring).unwrap_or_default();
         if mode == SpringMode::Off || !self.may_reach_profiles()? {

@@ -179,14 +179,14 @@ pub(crate) fn given_id(headers: &HeaderMap) -> Option<RequestId> {
 pub(crate) struct OwnBody;
 
 /// The problem in an error response.
-pub(crate) struct Refusal {
+pub(crate) struct SentProblem {
     pub slug: Slug,
     /// The cause, for the log.
     pub reason: Option<String>,
 }
 
 /// Adds the standard headers to a response, and the body if it is an error.
-pub(crate) fn complete(response: &mut Response, context: &Context, method: &Method) -> Option<Refusal> {
+pub(crate) fn complete(response: &mut Response, context: &Context, method: &Method) -> Option<SentProblem> {
     let refusal = give_problem_its_body(response, context, method);
     let says_no_length = matches!(response.status(), StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED);
     let headers = response.headers_mut();
@@ -223,12 +223,12 @@ pub(crate) fn make_canonical(uri: &mut Uri) -> Result<(), &'static str> {
 }
 
 /// Writes the body of an error. All errors get their body here, including those of the framework.
-fn give_problem_its_body(response: &mut Response, context: &Context, method: &Method) -> Option<Refusal> {
+fn give_problem_its_body(response: &mut Response, context: &Context, method: &Method) -> Option<SentProblem> {
     let status = response.status();
     let is_error = status.is_client_error() || status.is_server_error();
     let problem = match response.extensions_mut().remove::<Problem>() {
         problem if is_error && response.extensions().get::<OwnBody>().is_some() => {
-            return problem.map(|Problem { slug, reason, .. }| Refusal { slug, reason });
+            return problem.map(|Problem { slug, reason, .. }| SentProblem { slug, reason });
         }
         Some(problem) => problem,
         None if is_error => Problem::of_status(status),
@@ -245,5 +245,5 @@ fn give_problem_its_body(response: &mut Response, context: &Context, method: &Me
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(wire::PROBLEM_CONTENT_TYPE));
     // A response to HEAD has the headers of the response to GET, but no body (RFC 9110, section 9.3.2).
     *response.body_mut() = if *method == Method::HEAD { Body::empty() } else { Body::from(bytes) };
-    Some(Refusal { slug: problem.slug, reason: problem.reason })
+    Some(SentProblem { slug: problem.slug, reason: problem.reason })
 }
