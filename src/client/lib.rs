@@ -23,6 +23,10 @@
 //! | `live.rs` | those entries as a value of the caller's type |
 //! | `plans/` | makes, rehearses and executes plans of many changes |
 //! | `error.rs` | errors; each says whether a write may have been executed |
+//!
+//! Errors are decided by the slug and the members of a problem. Its member `cause` has the text without advice for REST clients,
+//! and the commands add their own. A change of the cluster has no idempotency key, so the client repeats it only if it was
+//! certainly not executed.
 
 #![cfg_attr(test, allow(clippy::disallowed_macros, clippy::disallowed_methods, clippy::disallowed_types))]
 

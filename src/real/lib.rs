@@ -4,6 +4,12 @@
 //!
 //! Blocking work runs on its own threads (`pool.rs`): each file has an ordered queue,
 //! and `workers.rs` has the threads for the store and for long computations. Sockets and timers belong to tokio.
+//!
+//! **System calls** that the standard library lacks go through `rustix`. `unsafe` is for those that it has no safe function
+//! for, like the ones in `real/unix.rs`. `rustix` bypasses the C library, so a test cannot intercept it with `LD_PRELOAD`.
+//!
+//! A view of a store consists of the rows of the last commits, which are immutable, and a snapshot of the tables
+//! (`stores/engine.rs`). A timer measures whether the runtime is blocked (`blocked.rs`).
 
 // The simulator does not run this crate.
 #![allow(clippy::disallowed_macros, clippy::disallowed_methods, clippy::disallowed_types)]

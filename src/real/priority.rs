@@ -1,4 +1,8 @@
 //! Priorities of threads.
+//!
+//! On Linux, the threads that read from the store, build snapshots and compact tables get a third of the processor time of
+//! the others, if there is not enough for all. A filter of system calls may kill a process for asking, so a child process
+//! tries first.
 
 /// How much processor time a thread gets if there is not enough for all.
 #[derive(Clone, Copy)]

@@ -15,7 +15,7 @@ const FORMATS: &[&str] = &["replica/read/cursor.rs", "log/record.rs", "log/snaps
 const FIXED: &[(&str, &[&str])] = &[
     ("routing/tree.rs", &["EPOCH_SHIFT"]),
     ("routing/write.rs", &["TIME_STEP"]),
-    ("replica/tickets.rs", &["TICKET_CHARS_MAX"]),
+    ("features/tickets.rs", &["TICKET_CHARS_MAX"]),
     ("apply/pointer.rs", &["FORMAT", "BYTES_MAX"]),
     ("http/response/cache.rs", &["SLOT_BYTES"]),
     ("http/rest/file.rs", &["FILE_BYTES_MAX"]),

@@ -7,7 +7,7 @@ use crate::runtime::MadRuntime;
 /// The rows that a node reads, from memory and from its store, match its state hash and each other: counts, indexes,
 /// quotas and the audit chain. Equal state hashes do not show a mistake that all nodes make.
 ///
-/// Source: ARCHITECTURE.md, "Rows". These are the checks of `confman inspect`.
+/// Source: `src/storage/keys/mod.rs`. These are the checks of `confman inspect`.
 pub const NAME: &str = "the rows of a state are consistent";
 
 /// Checks all rows of a replica, in the order of their keys.

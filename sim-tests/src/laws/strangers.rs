@@ -3,7 +3,7 @@ use crate::observation::Observation;
 /// A node with a copy of the data of a running member gets no entries, and does not take the place of the member. The
 /// same applies if it has a wrong secret, or none.
 ///
-/// Source: ARCHITECTURE.md, "Moved nodes".
+/// Source: `src/server/node/addresses.rs`.
 pub const NAME: &str = "a copy of a member is refused";
 
 /// Checks a report of the copy. `copied_at` is the last index of the log when the copy was made.

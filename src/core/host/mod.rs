@@ -3,6 +3,23 @@
 //! In production a node gets the real host (`real/`), and in the simulator a seeded one. The node cannot tell the
 //! difference. Nothing above this module reads a clock, sleeps, spawns a task, opens a file or a socket, or draws
 //! random numbers, except through a [`Host`].
+//!
+//! | trait | purpose |
+//! |---|---|
+//! | `Clock` | monotonic time, wall time, sleeping |
+//! | `Spawn` | tasks; a panic in one stops the node |
+//! | `Entropy` | independent random streams from one root |
+//! | `Files`, `File` | reads, writes, syncs, renames; the doc comments define what survives a power loss |
+//! | `Workers` | threads for work that waits for the store or takes long |
+//! | `Stores`, `Store`, `StoreView` | ordered rows, atomic commits without sync, consistent views |
+//! | `PeerNet`, `Link` | connections between nodes that deliver a frame completely or not at all |
+//! | `Receivers` | HTTP requests to the receivers of hooks |
+//! | `Lifeline` | stops the node |
+//! | `Traces` | exports traces |
+//! | `CacheFile` | the last good configuration of a client |
+//! | `Transport`, `Connection` | HTTP for clients; an error says whether the request may have been sent |
+//!
+//! File operations take virtual time in the simulator, so a node can crash between a write and its sync.
 
 pub mod contract;
 #[cfg(any(test, feature = "testing"))]

@@ -1,4 +1,9 @@
 //! What the node of a request tells apply, because it is not in the state of the group.
+//!
+//! - Apply refuses a write to a weak source of Spring. If the source can reach a policy in another group, apply returns
+//!   `ProfilesUnknown`. The node of the request reads those policies, and sends the write again (`routing/write.rs`).
+//! - Group 0 has the makers of each API key and grant. A change request copies them for its writers and approvers. For a
+//!   token, or in another group, the node of the request adds them.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -2,6 +2,8 @@
 //!
 //! The node of the request checks them all. The leader checks those that have changed since, and apply accepts the
 //! command only if none has changed after that.
+//!
+//! If one has, the leader holds other writes back for its next attempt.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::slice::from_ref;

@@ -1,5 +1,8 @@
 //! Replicated resources: named records that share one command, one space of rows, one kind of audit event, and one way
 //! to follow a split. A new kind implements [`Resource`], and gets a line in `KINDS`.
+//!
+//! A kind declares its byte, noun, format level, roles, maximum number and audit actions. Its scope says which group has it
+//! after a split.
 
 use std::collections::BTreeSet;
 

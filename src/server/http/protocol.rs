@@ -1,5 +1,8 @@
 //! The protocols of other products. Their routes are not in the OpenAPI document, and have their own forms of
 //! credentials, queries and errors. Authentication, rate limits and metrics are those of the REST API.
+//!
+//! A protocol is a folder in `http/` with a table of routes. It converts names and forms, and leaves grants, groups and
+//! consistency to a `Reader` and a `Submission`.
 
 use std::sync::Arc;
 

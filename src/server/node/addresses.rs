@@ -334,7 +334,8 @@ impl AddressUpdater {
         }
         let mut said: Vec<(NodeId, Addresses)> =
             responses.iter().flatten().flat_map(|response| response.members.clone()).collect();
-        let configured = |it: &MemberConfig| (it.id, Addresses { peer: it.peer.clone(), url: it.url.clone() });
+        let configured =
+            |member: &MemberConfig| (member.id, Addresses { peer: member.peer.clone(), url: member.url.clone() });
         said.extend(self.configured.iter().map(configured));
         let silent = others().zip(&responses).filter(|(_, response)| response.is_err()).map(|(other, _)| other);
         join_all(silent.map(async |(node, member)| {

@@ -1,4 +1,7 @@
 //! Creates backups. A backup is a copy of a snapshot file, which is sent to a client.
+//!
+//! While its disk has room, the node writes ahead, so that a slow client does not keep a view of the store open. It sends the
+//! rest from the view. If the rows do not match the state hash, the node does not complete the file.
 
 use std::sync::Arc;
 

@@ -116,7 +116,7 @@ pub(super) async fn initialize(duties: Duties, peers: PeerHandle) {
                     let due = next_warning.get_or_insert(now.after(LEVEL_WARNING_INTERVAL.get()));
                     if now >= *due {
                         *due = now.after(LEVEL_WARNING_INTERVAL.get());
-                        let waiting_for = Vec::from_iter(nodes.iter().map(NodeId::to_string)).join(", ");
+                        let waiting_for = nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ");
                         tracing::warn!(waiting_for, "the new cluster is not ready until these members respond once");
                     }
                     host.sleep(SECRETS_PAUSE.get()).await;

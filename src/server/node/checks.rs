@@ -84,15 +84,15 @@ impl Checks {
         let now = self.host.clock.now();
         let mut troubles = Vec::new();
         let mut add = |kind, what: String| troubles.push(Trouble::new(kind, format!("{what}. {CHECK_DISK}")));
-        let waiting = longest(|it| it.log_times().waiting);
-        let usual = longest(|it| it.log_times().usual);
+        let waiting = longest(|raft| raft.log_times().waiting);
+        let usual = longest(|raft| raft.log_times().usual);
         if waiting >= STUCK_AFTER.get() {
             add(AlarmName::DiskStuck, format!("has waited {} s for the disk of its log", waiting.as_secs()));
         } else if usual >= SLOW_SYNC.get() {
             add(AlarmName::DiskSlow, format!("has a slow disk: a sync of its log takes {} ms", usual.as_millis()));
         }
-        let waiting = longest(|it| it.store_times().waiting).max(self.reads.wait(now));
-        let usual = longest(|it| it.store_times().usual);
+        let waiting = longest(|raft| raft.store_times().waiting).max(self.reads.wait(now));
+        let usual = longest(|raft| raft.store_times().usual);
         if waiting >= STUCK_AFTER.get() {
             add(AlarmName::StoreStuck, format!("has waited {} s for its store", waiting.as_secs()));
         } else if usual >= SLOW_APPLY.get() {
@@ -104,7 +104,7 @@ impl Checks {
     /// The work that waits or keeps failing, in any replica. Of each kind, only the first is reported.
     fn of_waiting_work(&self) -> Vec<Trouble> {
         let free_bytes = self.raft.subscribe().borrow().disk_free;
-        let others = Vec::from_iter(self.others.all().iter().map(|other| other.storage.apply.clone()));
+        let others: Vec<_> = self.others.all().iter().map(|other| other.storage.apply.clone()).collect();
         let mut troubles = Vec::new();
         for apply in [&self.apply].into_iter().chain(&others) {
             troubles.extend(apply.raised_troubles().current());

@@ -2,6 +2,10 @@
 //!
 //! Store, snapshot and log usually shrink as a side effect of writes. A full disk has none, so each replica does it here.
 //! Each step begins only if its result fits, and makes room for the next.
+//!
+//! `host/disk_work.rs` decides whether any work fits. Work that does not fit waits, with an alarm. If a new table of the store does
+//! not fit, the node opens the store again and replays the log. Reads from memory continue. A follower can delay a purge only for a
+//! limited time (`raft/purge.rs`).
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -17,6 +17,9 @@
 //! The term of the vote is higher than all terms in the backup, and at least the current time in seconds. The version
 //! tokens of writes that are not in the backup are therefore never used for other writes. The nodes of the old cluster
 //! and this one have different storage ids for the same node, so they refuse each other.
+//!
+//! A restore records its log index in the summary of each group, and older timers and hooks do not run. To restore a data
+//! directory, the command first opens a copy as a node would, without Raft, and makes a backup of it (`salvage`).
 
 use std::collections::BTreeMap;
 use std::io;

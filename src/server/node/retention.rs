@@ -1,3 +1,8 @@
+//! The leader raises the floor of the history, by age and by size.
+//!
+//! The rows of `changes` say what can be removed. Each command removes a limited number of rows (`apply/trim.rs`), and the
+//! leader repeats it until nothing is left below the floor.
+
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 

@@ -53,7 +53,7 @@ pub enum SalvageError {
     Empty,
     #[error(
         "there is no replica of group {group}: also name the data directory of one of its nodes ({}), or use a backup",
-        Vec::from_iter(nodes.iter().map(NodeId::to_string)).join(", ")
+        nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ")
     )]
     GroupMissing { group: GroupId, nodes: Vec<NodeId> },
 }

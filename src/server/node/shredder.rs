@@ -1,4 +1,7 @@
 //! After an erasure, each replica removes the erased bytes from its own files: store, snapshot and log.
+//!
+//! An erasure is one entry in each group. Apply rewrites history, change requests and receipts (`apply/erase.rs`). Then each
+//! replica compacts its store, builds a snapshot and purges its log. It records that in `erased-{group}`.
 
 use std::time::Duration;
 

@@ -1,4 +1,7 @@
 //! The leader publishes scheduled change requests, reverts unconfirmed ones, and removes closed ones with the history.
+//!
+//! A majority of the voters must agree that the time has come. Apply ends a timer that cannot succeed. For the others, the
+//! leader reports the obstacle.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,7 +37,7 @@ struct Attempts(BTreeMap<String, Attempt>);
 impl Attempts {
     /// Timers fire in the order of their times. Those that have failed slowly come last, and take turns.
     fn sort(&self, due: &mut [DueTimer]) {
-        due.sort_by_key(|it| (self.0.get(&it.change.name).and_then(|attempt| attempt.slow_at), it.timer.due));
+        due.sort_by_key(|due| (self.0.get(&due.change.name).and_then(|attempt| attempt.slow_at), due.timer.due));
     }
 
     fn obstacle(&self, id: &str) -> Obstacle {
@@ -54,7 +57,7 @@ pub(super) async fn run(duties: Duties) {
                 drop(duties.write(&duties.api, op).await);
             }
             let due = due_timers(&duties, &open);
-            let ids = BTreeSet::from_iter(due.iter().map(|it| &it.change.name));
+            let ids: BTreeSet<_> = due.iter().map(|due| &due.change.name).collect();
             attempts.0.retain(|id, _| ids.contains(id));
             if !due.is_empty() {
                 fire_all(&duties, due, &mut attempts).await;
@@ -77,7 +80,7 @@ async fn open_changes(duties: &Duties) -> Vec<Record> {
 fn without_waiting(open: &[Record], restored: Option<LogIndex>) -> impl Iterator<Item = &Record> {
     let rolls = |timer: Timer| timer.is_of_rollout() && timer.runs(restored);
     let rolling = open.iter().filter(|record| record.body::<OpenChange>().timer.is_some_and(rolls));
-    let rolling = BTreeSet::from_iter(rolling.map(|record| &record.id.name));
+    let rolling: BTreeSet<_> = rolling.map(|record| &record.id.name).collect();
     open.iter().filter(move |record| record.body::<OpenChange>().waits_for.is_none_or(|id| !rolling.contains(&id)))
 }
 
@@ -173,6 +176,6 @@ mod tests {
             timer: Timer { due: WallTime(n), started: LogIndex(0) },
         });
         attempts.sort(&mut due);
-        assert_eq!(due.map(|it| it.change.name), ["3", "4", "2", "1"]);
+        assert_eq!(due.map(|due| due.change.name), ["3", "4", "2", "1"]);
     }
 }

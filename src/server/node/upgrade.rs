@@ -1,4 +1,16 @@
 //! Enables the formats of a new version in a running cluster, when all members can read them.
+//!
+//! Below [`Level::OLDEST_SERVED`]:
+//!
+//! - A node votes, replicates and applies, but is not ready. It refuses all requests except those for its health, the cluster
+//!   and its groups (`http/rest/health.rs`). A replica of another group refuses reads until it has followed group 0.
+//! - Its leader takes no write of a client, and timers, hooks and rollouts wait (`node/duties.rs`). Changes of members and splits
+//!   go on, because a lost member or a running split would block the upgrade for ever.
+//! - The leader raises the level as soon as all members respond. If it cannot, it transfers the leadership to a node of the previous
+//!   release, which still serves. The handshake refuses nodes that cannot read the served level.
+//!
+//! Once the level is raised, the handshake refuses nodes that cannot read it. The store names the version of Confman that can. An
+//! older version reports that when it starts, and changes nothing.
 
 use std::time::Duration;
 

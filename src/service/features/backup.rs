@@ -3,6 +3,10 @@
 //!
 //! A replica can keep its state at a time only if it is asked before it applies a later change. So while clients write,
 //! the time must be a little in the future.
+//!
+//! The file is a snapshot, followed by one for each further group. Each section ends with its checksum, and that of group 0
+//! names the other groups, so an incomplete download is not a valid backup. The Apply actor of each group ends a batch at the
+//! chosen time, and keeps that state (`apply/cuts.rs`).
 
 use std::collections::BTreeSet;
 use std::fmt;

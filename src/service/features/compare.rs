@@ -67,7 +67,7 @@ impl Comparisons {
             (from, to) = (Some(Moment::Revision(revisions.0)), Some(Moment::Revision(revisions.1)));
             after = earlier.next.iter().chain(&later.next).min().cloned();
             differences.extend(between(earlier, later, after.as_ref()));
-            let count = fitting(differences.iter().map(|it| it.bytes() + heirs_bytes)).min(page.limit);
+            let count = fitting(differences.iter().map(|difference| difference.bytes() + heirs_bytes)).min(page.limit);
             let is_full = count < differences.len();
             if is_full {
                 differences.truncate(count);

@@ -3,6 +3,8 @@
 //! All clients share the bytes of an event, unless it is of a secret, or the watch is effective and its namespace has
 //! parents. An effective watch follows the namespace and its ancestors, and reads what each of their revisions has
 //! changed for the namespace. When parents change, it continues with the new ancestors.
+//!
+//! A change of parents appears among the changes as a marker, which other watchers skip.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -150,7 +152,7 @@ impl Feed {
     }
 
     async fn add_each(&self, revision: &Revision, message: &mut Message) -> Result<(), ReadError> {
-        for (_, event) in Vec::from_iter(revision.each(&self.filter)) {
+        for (_, event) in revision.each(&self.filter).collect::<Vec<_>>() {
             match event {
                 Event::Encoded(bytes) => message.push(bytes),
                 Event::Secret(change) => {
@@ -166,7 +168,7 @@ impl Feed {
     async fn add_inherited(&mut self, revision: &Revision, message: &mut Message) -> Result<(), ReadError> {
         let Filter { namespace: Some(heir), prefix, .. } = self.filter.clone() else { return Ok(()) };
         let changed = revision.each(self.watcher.filter()).map(|(key, _)| key.clone());
-        let changed = BTreeSet::from_iter(changed.filter(|key| key.as_str().starts_with(&prefix)));
+        let changed: BTreeSet<_> = changed.filter(|key| key.as_str().starts_with(&prefix)).collect();
         let keys = (!revision.is_of_parents()).then(|| Vec::from_iter(changed));
         if keys.as_ref().is_some_and(Vec::is_empty) {
             return Ok(());

@@ -1,4 +1,6 @@
 //! What a node remembers for a bug report. Whoever adds something has removed values and credentials from it.
+//!
+//! It keeps the message of each warning, and only those other texts that `cli/nodes/journal/warnings.rs` allows.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::env::consts::{ARCH, OS};

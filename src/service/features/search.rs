@@ -68,7 +68,7 @@ impl Search {
             .groups
             .between_splits(|| try_join_all(self.groups.listed_groups("", &asked.grants).into_iter().map(&ask)))
             .await?;
-        let revisions = VersionVector::from_iter(shares.iter().filter_map(|share| share.applied));
+        let revisions: VersionVector = shares.iter().filter_map(|share| share.applied).collect();
         // The page ends where the first one does that has more.
         let mut next = shares.iter().filter_map(|share| share.value.next.clone()).min();
         let name = |found: &Match| (found.namespace.clone(), found.key.clone());

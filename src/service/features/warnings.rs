@@ -146,12 +146,13 @@ impl Written {
                 let inherited = view.read_effective_entry(&ancestors, key)?;
                 let Some(Entry { content, .. }) = view.read_entry(namespace, key)? else {
                     let policy = advisory.get(&Rule::Required(key.clone())).filter(|_| inherited.is_none());
-                    warnings.extend(
-                        policy.map(|it| unbound(Violation::required(namespace.clone(), key.clone(), it.clone()))),
-                    );
+                    warnings
+                        .extend(policy.map(|policy| {
+                            unbound(Violation::required(namespace.clone(), key.clone(), policy.clone()))
+                        }));
                     continue;
                 };
-                if let Some(secret) = inherited.filter(|it| it.content.is_sealed && !content.is_sealed) {
+                if let Some(secret) = inherited.filter(|entry| entry.content.is_sealed && !content.is_sealed) {
                     warnings.push(plain_over_secret(namespace, &secret));
                 }
                 let matching = advisory.iter().filter_map(|(rule, prefix)| match rule {

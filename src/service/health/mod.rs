@@ -26,6 +26,8 @@ mod handover;
 mod members;
 mod metrics;
 mod no_report;
+#[cfg(test)]
+mod pinned;
 mod report;
 #[cfg(test)]
 mod tests;
@@ -37,8 +39,6 @@ pub use self::actor::{HealthActor, HealthHandle, HealthOptions};
 pub use self::alarms::Alarm;
 pub use self::groups::GroupView;
 pub use self::members::{ClusterView, MemberView, VoterReports};
-#[cfg(test)]
-pub(crate) use self::report::NodeConditions;
 pub use self::report::{HistoryLimits, NodeReport, Reads};
 pub use self::timers::{OVERDUE_AFTER, Obstacle, Overdue, TimerStatus};
 pub use self::upgrade::{Upgrade, Waits, outdated_advice, raise_level};

@@ -8,6 +8,7 @@ use confman_core::config::Unencrypted;
 
 use super::actor::COMPARE_EVERY;
 use super::alarms::{key_sets_that_differ, state_mismatches};
+use super::report::NodeConditions;
 use super::*;
 use crate::replica::GroupReport;
 use crate::replica::write::forward;

@@ -39,7 +39,7 @@ pub(super) fn require(claims: &Claims, name: &str, (table, key): (&str, &str), w
 
 /// A value of a claim for a message, on one line and of a limited length.
 pub(super) fn quoted(text: &str) -> String {
-    format!("{:?}", String::from_iter(text.chars().take(NAME_CHARS_MAX)))
+    format!("{:?}", text.chars().take(NAME_CHARS_MAX).collect::<String>())
 }
 
 /// When the token expires. Fails if that is over, or if it is not valid yet.
@@ -83,7 +83,9 @@ pub(super) fn principal(claims: &Claims, issuer: &IssuerConfig) -> Result<String
 pub(super) fn file_grants(claims: &Claims, rules: &[ClaimGrant], templates: &[GrantTemplate]) -> Vec<FileGrant> {
     let has = |name: &str, value: &str| values(claims, name).iter().any(|own| own == value);
     let mut found = FileGrant::of_rules(rules.iter().filter(|rule| has(&rule.claim, &rule.value)));
-    for template in templates.iter().filter(|it| it.condition.as_ref().is_none_or(|(name, value)| has(name, value))) {
+    for template in
+        templates.iter().filter(|template| template.condition.as_ref().is_none_or(|(name, value)| has(name, value)))
+    {
         found.extend(FileGrant::of_template(template, &|name| find(claims, name)?.as_str()));
     }
     found

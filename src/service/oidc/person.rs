@@ -91,8 +91,8 @@ fn readable(name: &str) -> Option<String> {
             || matches!(c, '\u{61c}' | '\u{200b}' | '\u{200e}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}')
     };
     let words = name.split(|c: char| c.is_whitespace() || is_invisible(c) || c == '(' || c == ')');
-    let line = Vec::from_iter(words.filter(|word| !word.is_empty())).join(" ");
-    let cut = String::from_iter(line.chars().take(NAME_CHARS_MAX));
+    let line = words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ");
+    let cut: String = line.chars().take(NAME_CHARS_MAX).collect();
     Some(cut.trim_end().to_owned()).filter(|name| !name.is_empty())
 }
 

@@ -1,27 +1,10 @@
-//! The pinned bytes of forwarded writes, status reports and cursors.
+//! The pinned bytes of cursors.
 
-use confman_core::base::TraceContext;
 use confman_core::base::pins::Pins;
 use confman_core::model::{Key, LabelFilter, Namespace, ValueType};
 
 use super::read::cursor::{Cursor, Query};
 use super::read::past::Moment;
-use super::write::forward::{self, ForwardReply, ForwardRequest};
-use crate::health::{NodeConditions, NodeReport};
-
-#[test]
-fn forwarded_writes_and_status() {
-    Pins::verify("forwarded", |pins| {
-        pins.check::<ForwardRequest>("Request");
-        pins.check::<TraceContext>("Trace");
-        pins.check::<ForwardReply>("Reply");
-        pins.check_with("Envelope", &mut |body: u64, observed| {
-            observed.fact("sent as", &hex::encode(forward::encode(&body)));
-        });
-        pins.check::<(NodeReport, NodeConditions)>("Status");
-        pins.check::<confman_core::metrics::Trouble>("Trouble");
-    });
-}
 
 #[test]
 fn cursors() {

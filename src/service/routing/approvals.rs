@@ -1,4 +1,7 @@
 //! Brings the revocation of an API key to the approvals in other groups than group 0.
+//!
+//! Only group 0 knows the API keys, and its apply voids their approvals itself. In another group, the leader proposes that, and
+//! each publishing asks group 0 first.
 
 use std::sync::Arc;
 

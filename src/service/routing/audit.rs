@@ -97,7 +97,7 @@ impl AuditLog {
         let registry = self.groups.registry();
         let owner = namespace.as_ref().map(|namespace| registry.routes.group_of(namespace));
         let mut groups = self.groups.listed_groups("", &grants);
-        groups.retain(|it| *it == GroupId::MAIN || owner.is_none_or(|owner| owner == *it));
+        groups.retain(|group| *group == GroupId::MAIN || owner.is_none_or(|owner| owner == *group));
         let cursor = self.groups.main().open_cursor(page.cursor, &query)?;
         if let Some(cursor) = &cursor {
             self.groups.main().view_with(cursor.revision, self.groups.main().read_deadline()).await?;
@@ -114,7 +114,7 @@ impl AuditLog {
         };
         let request = AuditQuery { namespace, grants, until, before, limit: page.limit };
         let shares = self.gateway.ask_all(&groups, &wanted.only_timeout(), &request).await?;
-        let revisions = VersionVector::from_iter(shares.iter().map(|share| share.revision));
+        let revisions: VersionVector = shares.iter().map(|share| share.revision).collect();
         let end = shares.iter().filter_map(|share| share.end).max();
         let mut records: Vec<_> = shares.into_iter().flat_map(|share| share.records).collect();
         records.retain(|record| Some(place(&record.event)) >= end);

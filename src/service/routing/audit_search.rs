@@ -74,7 +74,8 @@ impl AuditSearch {
         }
         // The cursor of another filter would skip matching events, so each begins with a checksum of its own filter.
         let mark = format!("{:08x}", crc32c::crc32c(&forward::encode(&(filter, &namespace))));
-        let cursor = page.cursor.map(|it| it.strip_prefix(&mark).ok_or(ReadError::InvalidCursor)).transpose()?;
+        let cursor =
+            page.cursor.map(|cursor| cursor.strip_prefix(&mark).ok_or(ReadError::InvalidCursor)).transpose()?;
         let heir = namespace.take_if(|_| filter.is_effective);
         if let Some(heir) = &heir {
             grants = Arc::new(self.inherited.grants_on_sources(heir, wanted).await?);
@@ -123,7 +124,7 @@ impl AuditSearch {
     ) -> Result<BTreeSet<EventId>, ReadError> {
         let events = records.iter().map(|record| &record.event).filter(|event| filter.matches(event));
         let Some(heir) = heir else { return Ok(events.map(|event| event.id).collect()) };
-        let events = Vec::from_iter(events.cloned());
+        let events: Vec<_> = events.cloned().collect();
         let mut ids = self.inherited.inherited_events(&Inheritors::Only(heir.clone()), &events, wanted).await?;
         ids.extend(events.iter().filter(|event| event.namespace.as_ref() == Some(heir)).map(|event| event.id));
         Ok(ids)

@@ -170,7 +170,7 @@ impl Disclosure {
         (one, other): (&Namespace, &Namespace),
     ) -> Result<Option<[Option<wire::Entry>; 2]>, Hidden> {
         // The last plain value of a secret is shown as a secret too. Yet making it one is a difference.
-        let is_veiled = |entry: &Option<Entry>| entry.as_ref().is_some_and(|it| it.content.unveiled().is_some());
+        let is_veiled = |entry: &Option<Entry>| entry.as_ref().is_some_and(|entry| entry.content.unveiled().is_some());
         let is_stored_alike = is_veiled(&before) == is_veiled(&after);
         let before = before.map(|entry| self.show(entry, one)).transpose()?;
         let after = after.map(|entry| self.show(entry, other)).transpose()?;

@@ -75,9 +75,13 @@ impl InheritedEvents {
     /// Grants on the namespaces whose events an heir may have inherited.
     pub(super) async fn grants_on_sources(&self, heir: &Namespace, wanted: &Wanted) -> Result<Grants, ReadError> {
         let ask = || self.gateway.ask(self.groups.group_of(heir), wanted, AncestorsEver { namespace: heir.clone() });
-        let sources =
-            self.groups.between_splits(ask).await?.into_iter().map(|it| Grant { prefix: Some(it), role: Role::Reader });
-        Ok(Grants::try_from(Vec::from_iter(sources)).unwrap_or_else(|_| Grants::everywhere(Role::Reader)))
+        let sources = self
+            .groups
+            .between_splits(ask)
+            .await?
+            .into_iter()
+            .map(|ancestor| Grant { prefix: Some(ancestor), role: Role::Reader });
+        Ok(Grants::try_from(sources.collect::<Vec<_>>()).unwrap_or_else(|_| Grants::everywhere(Role::Reader)))
     }
 }
 

@@ -164,7 +164,7 @@ impl Locator {
         self.registry()
             .groups
             .get(&group)
-            .is_some_and(|it| it.target.contains(node) && it.members.voters.contains(node))
+            .is_some_and(|state| state.target.contains(node) && state.members.voters.contains(node))
     }
 
     /// The newest version of a group that this node may have shown without its replica.
@@ -219,7 +219,9 @@ impl Locator {
 
         registry
             .ids()
-            .filter(|it| *it == GroupId::MAIN || (matching.contains(it) && is_readable(&registry, grants, *it)))
+            .filter(|group| {
+                *group == GroupId::MAIN || (matching.contains(group) && is_readable(&registry, grants, *group))
+            })
             .collect()
     }
 
@@ -252,7 +254,10 @@ impl Locator {
     /// The nodes that may have a replica.
     pub(super) fn hosts(&self, group: GroupId) -> Vec<NodeId> {
         let registry = self.registry();
-        registry.groups.get(&group).map_or_else(Vec::new, |it| it.members.voters.union(&it.target).copied().collect())
+        registry
+            .groups
+            .get(&group)
+            .map_or_else(Vec::new, |state| state.members.voters.union(&state.target).copied().collect())
     }
 }
 

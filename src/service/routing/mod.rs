@@ -14,6 +14,15 @@
 //! | `gateway` | asks a replica, on whichever node |
 //!
 //! Each other file is a feature over several groups. It has its own type, its state and its requests.
+//!
+//! A cluster of one group takes the same paths, with two exceptions: its audit pages and backups need no common log time. For a
+//! read of one namespace, the REST API relays the whole request to a replica, because the typed requests lack the ETags, filters
+//! and history that it needs.
+//!
+//! **Time** is a hybrid logical clock (Kulkarni and others, 2014). From the first split on, each frame carries the highest
+//! log time that its sender has heard of, and a leader stamps at least that time, without the limits of `raft/stamp.rs`. A session
+//! raises it to one millisecond after its own time, but only as far as a node has stamped: clients can send any time. A
+//! list over groups takes the time of the last change in any of them, and waits until the log time of each has passed it.
 
 pub(crate) mod approvals;
 pub(crate) mod audit;

@@ -30,7 +30,7 @@ impl Relatives {
         let mut affected = first.clone();
         let is_complete = add_descendants(view, grants, &mut affected, children_max)?;
         let mut found = BTreeMap::new();
-        let mut open = Vec::from_iter(affected);
+        let mut open: Vec<_> = affected.into_iter().collect();
         while let Some(path) = open.pop() {
             if !found.contains_key(&path)
                 && grants.allow(Role::Reader, &path)

@@ -201,7 +201,7 @@ impl Resources {
         let ask = |group| self.gateway.ask(group, wanted, query.clone());
         if query.name.is_some() {
             // The group that has it is enough.
-            let mut asked = FuturesUnordered::from_iter(groups.into_iter().map(ask));
+            let mut asked: FuturesUnordered<_> = groups.into_iter().map(ask).collect();
             let mut versions = VersionVector::default();
             let mut failure = None;
             while let Some(share) = asked.next().await {
@@ -222,7 +222,7 @@ impl Resources {
         let mut next =
             shares.iter().filter_map(|share| share.value.next.clone()).min_by(|one, other| order(one, other));
         let mut found: Vec<_> = shares.into_iter().flat_map(|share| share.value.found).collect();
-        found.retain(|it| next.as_ref().is_none_or(|end| order(it.name(), end).is_le()));
+        found.retain(|resource| next.as_ref().is_none_or(|end| order(resource.name(), end).is_le()));
         found.sort_by(|one, other| order(one.name(), other.name()));
         found.dedup_by(|one, other| one.name() == other.name());
         let count = fitting(found.iter().map(Found::bytes)).min(query.limit);

@@ -2,6 +2,9 @@
 //!
 //! A feature declares each of its requests next to its code: an [`Rpc`] goes to any replica of a group, and a [`NodeRpc`]
 //! to one node. `features/requests.rs` decodes them. The order of all fields and variants is fixed.
+//!
+//! A new request gets a variant at the end of [`RpcKind`], and of `Question`. One that no supported version sends keeps its
+//! position as `Retired<N>`, and fails to decode.
 
 use std::marker::PhantomData;
 use std::time::Duration;

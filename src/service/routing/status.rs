@@ -28,7 +28,7 @@ impl GroupStatus {
         let view = self.groups.main().view()?;
         let read = move || {
             let quotas = view.quotas(&Grants::everywhere(Role::Reader))?.into_iter().map(|quota| quota.prefix);
-            match view.registry().plan(&take, &Vec::from_iter(quotas)) {
+            match view.registry().plan(&take, &quotas.collect::<Vec<_>>()) {
                 Ok((group, routes)) => match obstacle_to_split(&model_view(&view), &routes, group)? {
                     Some(why) => Ok(Err(why)),
                     None => Ok(Ok(view.preview_split(&routes, group)?)),

@@ -278,7 +278,7 @@ impl Trees {
                 }
             })
         });
-        let mut waits = Vec::from_iter(waits);
+        let mut waits: Vec<_> = waits.collect();
         // A group that is late does not end the wait for the others, which may be about to report a change.
         while !waits.is_empty() {
             match select(select_all(waits), split.as_mut()).await {

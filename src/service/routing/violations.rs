@@ -54,7 +54,7 @@ impl Heirs {
             Heirs::With(namespace, parents) => NewChecks::of_parents(view, &namespace, &parents)?,
         };
         let checks = policies.iter().flat_map(|(prefix, schemas)| {
-            ancestors.iter().filter(|it| !it.is_within(prefix)).map(|ancestor| Check {
+            ancestors.iter().filter(|ancestor| !ancestor.is_within(prefix)).map(|ancestor| Check {
                 prefix: prefix.clone(),
                 schemas: schemas.clone(),
                 ancestor: Some(ancestor.clone()),

@@ -200,8 +200,8 @@ impl GroupWatcher {
                 return Err(ReadError::NoLeader);
             }
             let woken = poll_fn(|cx| {
-                let mut is_woken =
-                    split.as_mut().poll(cx).is_ready() || wakeups.iter_mut().any(|it| it.poll_unpin(cx).is_ready());
+                let mut is_woken = split.as_mut().poll(cx).is_ready()
+                    || wakeups.iter_mut().any(|wakeup| wakeup.poll_unpin(cx).is_ready());
                 for part in &mut self.parts {
                     if let PartState::Busy(done) = &mut part.state
                         && let Poll::Ready(done) = done.poll_unpin(cx)

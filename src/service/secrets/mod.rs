@@ -2,6 +2,16 @@
 //!
 //! A master key is in a file on each node. It encrypts the keyring, which the cluster stores: numbered data keys, and
 //! a key for the fingerprints of requests. A data key encrypts values. So a new master key rewrites only the keyring.
+//!
+//! The first secret creates the keyring, in group 0. In other modules:
+//!
+//! - The node that receives a secret encrypts it (`features/submit.rs`). The leader encrypts plain values that a write would
+//!   put over own or inherited secrets (`replica/prepare/sealing.rs`).
+//! - A relayed response with a secret is encrypted for its way to the gateway.
+//! - Erased values count as sealed too (`model/content.rs`), and so does a plain value whose entry has been a secret since.
+//!   Reads find that in the history (`keys/veil.rs`). `audit/json.rs` withholds the digests against which a guess could be tested.
+//! - An entry whose references have used a secret counts as sealed. Its reader needs the right on each source
+//!   (`routing/references.rs`).
 
 mod cipher;
 mod master;

@@ -8,6 +8,12 @@
 //! A small file contains the name of the current store (`pointer.rs`). A snapshot can therefore fill a new store, which
 //! then replaces the current one with a single rename. Readers use a [`crate::keys::StateView`], a consistent view of
 //! the current store. It keeps its store alive even after that was replaced.
+//!
+//! The actor applies a few small writes itself, if their rows are in memory and the store can commit at once. All other
+//! batches run on another thread.
+//!
+//! A store without its journal counts as damaged, even if that was empty: fjall would forget its sequence number, and old rows
+//! would hide new ones.
 
 mod actor;
 mod checked;

@@ -2,6 +2,9 @@
 //!
 //! The map is immutable, and its versions share their blocks. A reader keeps its version, whatever is written in the
 //! meantime, and uses no memory beyond that.
+//!
+//! It has all values up to 1 KiB. Each commit publishes a new map and the matching view together. After a start, the map is
+//! loaded in the background. Until then, or if it is larger than `storage.memoryBytes`, all reads use the store.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -31,6 +31,11 @@
 //!
 //! A row of a new format is only written from a new [`Level`](confman_core::base::Level) on, which raises the format of the
 //! whole store ([`meta::format_row`]). So a node detects whether it can read all rows when it opens the store.
+//!
+//! **Values are stored once.** When an entry changes, its old row moves from `config` to `history` as it is. So a PUT writes
+//! five rows: these two, one in `changes`, and the audit event with its index. An idempotency key adds two. The rows of
+//! `lists`, `namespaces` and `meta` are written once for a whole batch, and reach the disk once for each table. The row in
+//! `changes` and the index could be derived from the audit events. They are small, and without them applying takes as long.
 
 mod ahead;
 pub mod api_keys;

@@ -1,4 +1,7 @@
 //! Entries of many namespaces with what they inherit, and when they last changed.
+//!
+//! Consul's clients wait on one number for a set of entries. It is derived from the revisions of rows and tombstones, and from
+//! the history floor where tombstones may have been removed. Nothing is stored for it, so every node has the same number.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

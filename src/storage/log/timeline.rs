@@ -1,3 +1,8 @@
+//! When the newest log entries were appended, synced, committed and applied.
+//!
+//! The log lines of slow requests and the spans of a write are made from that afterwards. So traces cost nothing while nobody
+//! collects them. No decision depends on any of these times.
+
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};

@@ -1,4 +1,8 @@
 //! The code that the fuzz targets share. See [`targets`].
+//!
+//! The targets check more than panics: altered data must be refused, a refused log must stay unchanged, and time and memory must
+//! be in proportion to the input. For log segments and snapshots, they have encoders of their own, which write wrong content with
+//! valid checksums. An input that fails becomes a unit test.
 
 pub mod targets;
 

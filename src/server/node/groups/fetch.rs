@@ -73,8 +73,9 @@ impl Sources {
     /// Finds a state that includes the entry `needed`.
     pub(super) async fn ask(&self, context: &Context, group: GroupId, needed: LogId) -> Result<Offer, NoOffer> {
         let (registry, own) = (context.services.groups.registry(), context.config.node);
-        let state = registry.groups.get(&group).filter(|it| it.members.nodes.contains(&own)).ok_or(NoOffer::Absent)?;
-        let mut others = Vec::from_iter(state.members.nodes.iter().copied().filter(|node| *node != own));
+        let state =
+            registry.groups.get(&group).filter(|state| state.members.nodes.contains(&own)).ok_or(NoOffer::Absent)?;
+        let mut others: Vec<_> = state.members.nodes.iter().copied().filter(|node| *node != own).collect();
         others.sort_by_key(|node| node.0 <= self.last.load(Ordering::Relaxed));
         let mut failure = NoOffer::Absent;
         for from in others {

@@ -1,6 +1,8 @@
 //! The leader of a group changes its members, one at a time, until they are its target in the registry.
 //!
 //! It reports each membership before the next change. So the registry names every node that may be a voter.
+//!
+//! A node leaves all other groups before it leaves group 0 (`raft/vacate.rs`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -91,7 +93,7 @@ fn next_step(
         return (members.at > state.members.at).then_some(Step::Report(members));
     }
     let GroupMembers { voters, nodes, .. } = &members;
-    let target = BTreeSet::from_iter(state.target.iter().copied().filter(|node| cluster.contains_key(node)));
+    let target: BTreeSet<_> = state.target.iter().copied().filter(|node| cluster.contains_key(node)).collect();
     let remove = |node: &NodeId| MemberChange::Remove { node: *node };
     let unwanted = || nodes.difference(&target);
     let useless = || unwanted().find(|node| !voters.contains(node) || !cluster.contains_key(node)).map(remove);
@@ -99,7 +101,7 @@ fn next_step(
         target.difference(nodes).next().map(|node| MemberChange::Join { node: *node, member: cluster[node].clone() })
     };
     // The learners take turns, so one that is down does not hold up the others.
-    let learners = Vec::from_iter(target.difference(voters));
+    let learners: Vec<_> = target.difference(voters).collect();
     let promote = || Some(MemberChange::Promote { node: *learners[round.checked_rem(learners.len())?] });
     // The leader leaves last, so it hands over only once.
     let leave = || unwanted().min_by_key(|node| **node == status.node).map(remove);

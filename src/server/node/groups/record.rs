@@ -1,6 +1,16 @@
 //! The file `groups/{group}`: what the other files of a group on this node are worth.
 //!
 //! It is a [`small_file`], and is never removed.
+//!
+//! With it, a replica keeps its promises:
+//!
+//! - Before its first vote, a node records in `groups/{group}` that it has made the replica. It never derives that group
+//!   again.
+//! - An empty replica neither votes nor campaigns until its log has reached the switch. So a voter that was away during the
+//!   split fetches the state from any replica: the group may need its vote to get a leader (`node/groups/fetch.rs`).
+//!   It asks again every second while it has neither the state nor a leader.
+//! - When a group moves away, the record keeps the vote and the end of the log. If the group returns, the new replica has
+//!   that vote, and abstains until its log is as long.
 
 use std::collections::BTreeSet;
 use std::io;

@@ -1,4 +1,13 @@
 //! The leader of group 0 advances the split in the registry, and adjusts the groups to the members of the cluster.
+//!
+//! A split is a series of entries in group 0:
+//!
+//! | entry | proposed when | effect |
+//! |---|---|---|
+//! | `Prepare` | an operator asks | Each voter builds the first snapshot from its own rows, and appends all later changes to the new log (`apply/fork.rs`, `raft/birth.rs`) |
+//! | `Switch` | a majority keeps up | Seals the old rows, switches the routes, and adds the audit event that begins the new chain. Refused while the membership changes |
+//! | `Born` | a majority has the new group on disk | The members of the group may change from here on |
+//! | `Sweep` | after `Born`, repeatedly | Removes a limited number of sealed rows (`apply/sweep.rs`) |
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -81,7 +90,7 @@ pub(super) async fn run(context: Arc<Context>) {
 }
 
 fn trouble(group: GroupId, late: impl Iterator<Item = NodeId>) -> Trouble {
-    let late = Vec::from_iter(late.map(|node| format!("node {node}"))).join(", ");
+    let late = late.map(|node| format!("node {node}")).collect::<Vec<_>>().join(", ");
     let detail = format!(
         "the split for group {group} waits for {late}. Until it ends, no history is removed. If the copy is just large, \
          wait. Otherwise repair what the other alarms name, or use `confman group cancel`"

@@ -77,7 +77,10 @@ pub async fn send_message(
             response.unwrap_or_else(|| Err(format!("no response within {} s", TIMEOUT.get().as_secs())))
         }
     };
-    let pause = response.as_ref().ok().and_then(|it| retry_after(it.headers().get(RETRY_AFTER)?.to_str().ok()?, at));
+    let pause = response
+        .as_ref()
+        .ok()
+        .and_then(|response| retry_after(response.headers().get(RETRY_AFTER)?.to_str().ok()?, at));
     (Attempt { at, revision, result: response.map(|response| response.status().as_u16()) }, pause)
 }
 
@@ -98,7 +101,7 @@ fn request(OpenHook { hook, old_secret }: &OpenHook, message: Message, now: Wall
     let events: &Vec<AuditEvent> = &records.into_iter().map(|record| recipient.show(record)).collect();
     // These only accompany another event.
     let is_own =
-        |it: &&AuditEvent| !["policy.override", "change.reason", "change.approval-void"].contains(&&*it.action);
+        |event: &&AuditEvent| !["policy.override", "change.reason", "change.approval-void"].contains(&&*event.action);
     let mut own = events.iter().filter(is_own);
     let main = own.clone().rfind(|event| event.action.starts_with("change.")).or(own.next_back()).or(events.last());
     let body = match hook.format {

@@ -68,9 +68,13 @@ pub struct NewEvents {
 
 impl NewEvents {
     fn inheritable<'a>(&'a self, filter: &'a EventFilter) -> impl Iterator<Item = &'a AuditEvent> {
-        let of_parents =
-            self.events.iter().filter(|it| it.namespace.as_ref().is_some_and(|it| self.parents.contains(it)));
-        of_parents.filter(|it| it.is_inheritable() && filter.has_action(it.action.as_str()) && !filter.matches(it))
+        let of_parents = self
+            .events
+            .iter()
+            .filter(|event| event.namespace.as_ref().is_some_and(|namespace| self.parents.contains(namespace)));
+        of_parents.filter(|event| {
+            event.is_inheritable() && filter.has_action(event.action.as_str()) && !filter.matches(event)
+        })
     }
 
     /// False if a hook gets none of them.
@@ -259,7 +263,7 @@ impl Hooks {
     ) -> Result<Vec<Vec<AuditEvent>>, ReadError> {
         let mut inherited = BTreeSet::new();
         if let Some(top) = filter.namespace.clone().filter(|_| is_effective) {
-            let events = Vec::from_iter(new.inheritable(filter).cloned());
+            let events: Vec<_> = new.inheritable(filter).cloned().collect();
             inherited = self.inherited.inherited_events(&Inheritors::Within(top), &events, &Wanted::default()).await?;
         }
         Ok(new.select(|event| filter.matches(event) || inherited.contains(&event.id)))

@@ -282,7 +282,8 @@ impl Reader<'_> {
             }
         }
         let needed = |namespace: &Namespace| {
-            let above = namespace.with_parents().filter_map(|it| own.get(&it).cloned().map(|policy| (it, policy)));
+            let above =
+                namespace.with_parents().filter_map(|prefix| own.get(&prefix).cloned().map(|policy| (prefix, policy)));
             Protection::of(&Policies(above.collect()))
         };
         Ok(namespaces.iter().map(|namespace| (namespace.clone(), needed(namespace))).collect())

@@ -40,17 +40,20 @@ impl ChangeProblem {
 /// The problems of the change requests that `grants` allow to read, newest first.
 pub(super) fn problems(scope: &Scope<'_>, grants: &Grants, now: WallTime) -> Result<Vec<ChangeProblem>, StoreError> {
     let view = model_view(scope.view);
-    let is_wanted =
-        |record: &Record| record.is_readable(grants) && record.namespaces.iter().any(|it| scope.depends_on(it));
+    let is_wanted = |record: &Record| {
+        record.is_readable(grants) && record.namespaces.iter().any(|changed| scope.depends_on(changed))
+    };
     let failed = view.resources(FailedChange::KIND.byte, usize::MAX)?.into_iter();
-    let failed = BTreeSet::from_iter(failed.map(|record| record.id.name));
+    let failed: BTreeSet<_> = failed.map(|record| record.id.name).collect();
     let open = view.resources(OpenChange::KIND.byte, usize::MAX)?.into_iter().filter(is_wanted);
-    let open = BTreeSet::from_iter(open.map(|record| record.id.name));
+    let open: BTreeSet<_> = open.map(|record| record.id.name).collect();
     let mut problems = Vec::new();
     for id in open.union(&failed) {
         let Some(record) = view.resource(ChangeRequest::KIND.byte, id)?.filter(is_wanted) else { continue };
         let change = ChangeRequest::of(&record, view.restored());
-        let Some(namespace) = change.draft.changed().into_iter().find(|it| scope.depends_on(it)) else { continue };
+        let Some(namespace) = change.draft.changed().into_iter().find(|changed| scope.depends_on(changed)) else {
+            continue;
+        };
         if change.state == ChangeState::Published && is_taken_back(scope.view, &change)? {
             continue;
         }

@@ -11,6 +11,13 @@
 //! | `explain`, `problems` | one problem for all failures after the same write |
 //!
 //! Unlike the audit log, a page waits for no common log time. So it needs no leader.
+//!
+//! Nothing is stored for it. Each group reads the audit log backward for the namespaces that it has now, and finds their events
+//! from before a split in group 0 on the same node. For a few namespaces, or when it has passed many events of others, it merges
+//! their indexes instead. So the cost depends on the page and on the selected namespaces.
+//!
+//! For failing instances, the node asks all members which namespaces have a failure, and collects only those reports. They tell
+//! which values have worked and which have not. The group then finds the writes in between.
 
 mod changes;
 mod explain;
@@ -149,7 +156,7 @@ impl Recent {
         let mut problems = self.problems_of_instances(query, suspects, &mut gaps).await;
         problems.extend(shares.iter().flat_map(|share| &share.problems).map(ChangeProblem::show));
 
-        let revisions = VersionVector::from_iter(shares.iter().filter_map(|share| share.applied));
+        let revisions: VersionVector = shares.iter().filter_map(|share| share.applied).collect();
         let merged = page::merge(shares, query.limit);
         let read: Vec<_> = revisions.iter().collect();
         let next = merged.end.map(|Place { time, revision }| Position::BeforeRevision { time, revision, read });

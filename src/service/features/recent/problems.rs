@@ -27,7 +27,8 @@ pub(super) fn show(explanation: Explanation, all: &[Failure]) -> RecentProblem {
     let mut parts = vec![format!("{failing} of {instances} {noun}{place} {verb}")];
     parts.extend_from_slice(details);
 
-    let mut others: Vec<_> = failures[1..].iter().map(|it| it.evidence.followed.namespace.to_string()).collect();
+    let mut others: Vec<_> =
+        failures[1..].iter().map(|failure| failure.evidence.followed.namespace.to_string()).collect();
     others.sort_unstable();
     let writes: Vec<_> = explanation.writes.into_iter().map(|row| Row::from(row).show(None)).collect();
     RecentProblem {

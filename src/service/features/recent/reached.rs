@@ -60,7 +60,8 @@ pub(super) struct Reached<'a, 'w> {
 impl<'a, 'w> Reached<'a, 'w> {
     pub fn new(writes: &'w mut OwnWrites<'a>, followed: &'w Followed) -> Result<Reached<'a, 'w>, StoreError> {
         let lineage = writes.states.own.lineage(&followed.namespace, None)?;
-        let mut sources: Vec<_> = lineage.into_iter().flat_map(|it| it.namespaces).map(|source| (source, 0)).collect();
+        let mut sources: Vec<_> =
+            lineage.into_iter().flat_map(|lineage| lineage.namespaces).map(|source| (source, 0)).collect();
         if !followed.is_effective && !followed.resolves {
             sources.truncate(1);
         }

@@ -73,7 +73,7 @@ impl Suspects {
 
     /// The suspects, or else the last write before the failure.
     pub fn shown(&self) -> Vec<&Visit> {
-        let suspects = Vec::from_iter(self.suspects().take(SHOWN_MAX.get()));
+        let suspects: Vec<_> = self.suspects().take(SHOWN_MAX.get()).collect();
         if suspects.is_empty() { self.earlier.iter().collect() } else { suspects }
     }
 
@@ -96,17 +96,17 @@ impl Suspects {
     }
 
     fn is_one_write(&self) -> bool {
-        let all = Vec::from_iter(self.suspects());
+        let all: Vec<_> = self.suspects().collect();
         self.is_complete && all.windows(2).all(|pair| continues(pair[1], pair[0]))
     }
 
     /// The revisions to take back, if the evidence leaves one write.
     pub fn culprit(&self, evidence: &Evidence) -> Option<Vec<&Visit>> {
         self.last_before(evidence).filter(|_| evidence.knows_good_values())?;
-        let mut parts = Vec::from_iter(self.suspects());
+        let mut parts: Vec<_> = self.suspects().collect();
         // An import goes on after the part that does the harm.
         let newer = self.later.iter().chain(&self.earlier[..self.suspects[0]]);
-        for visit in Vec::from_iter(newer.clone()).into_iter().rev() {
+        for visit in newer.clone().collect::<Vec<_>>().into_iter().rev() {
             if continues(parts[0], visit) {
                 parts.insert(0, visit);
             }
@@ -122,7 +122,7 @@ impl Suspects {
         let changed: Vec<_> = own.iter().filter(has_changed).copied().collect();
         let is_part = |visit: &Visit| parts.iter().any(|part| part.place == visit.place);
         let touches = |visit: &&Visit| !is_part(visit) && visit.events.iter().any(|event| has_entry(&changed, event));
-        let mut all = Vec::from_iter(newer.filter(touches));
+        let mut all: Vec<_> = newer.filter(touches).collect();
         if all.iter().flat_map(|fix| &fix.events).any(|event| !has_entry(&own, event)) {
             return None;
         }

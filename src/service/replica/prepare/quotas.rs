@@ -1,4 +1,7 @@
 //! Counts the usage of a new quota, before the leader proposes it.
+//!
+//! The `Clearance` has the count with the last log entry in it. Apply corrects that by the changes since then
+//! (`apply/usage.rs`), so the usage is exact.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,4 +1,6 @@
 //! Checks values against the schemas of their policies, before the leader proposes them.
+//!
+//! The `Clearance` of the write gets the result, with the revisions of the policies that it is for.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -47,11 +47,13 @@ impl Vault {
         if let Keys::Open(keys) = &keys
             && keys.has_losses()
         {
-            let read = super::schemas::read_for(host, view.clone(), write, |view, it| {
-                NewValues::of(&model_view(view), &it.op)
+            let read = super::schemas::read_for(host, view.clone(), write, |view, write| {
+                NewValues::of(&model_view(view), &write.op)
             });
             let values = Box::pin(read).await.map_err(ReadError::from)?.values;
-            if let Some((namespace, key, _)) = values.iter().find(|(.., it)| it.is_sealed && keys.has_lost(&it.value)) {
+            if let Some((namespace, key, _)) =
+                values.iter().find(|(.., content)| content.is_sealed && keys.has_lost(&content.value))
+            {
                 let why = format!("this value of {namespace}/-/{key} was lost with its master key. Set a new one");
                 return Err(Unsealed::Denied(Denial::Secret(why)));
             }
@@ -87,7 +89,7 @@ impl Vault {
     /// Whether a write is to a secret, and this node has not applied any keyring yet.
     pub(crate) async fn lacks_keyring(&self, host: &Host, view: StateView, write: &Arc<Write>) -> bool {
         matches!(self.current_keys().await, Ok(Keys::Unused))
-            && super::schemas::read_for(host, view, write, exposed).await.is_ok_and(|it| !it.values.is_empty())
+            && super::schemas::read_for(host, view, write, exposed).await.is_ok_and(|found| !found.values.is_empty())
     }
 
     /// Encrypts the chosen values of a write. Its fingerprint then allows no guessing either.

@@ -113,7 +113,7 @@ impl UnreadEntries {
             }
             Some(page) => (None, Cursor::of_next_page(view, revision, found.next.map(Position::After), &page.query)?),
         };
-        let ancestors = lineage.iter().flat_map(|it| &it.namespaces[1..]).map(Namespace::to_string).collect();
+        let ancestors = lineage.iter().flat_map(|lineage| &lineage.namespaces[1..]).map(Namespace::to_string).collect();
         let changed = match lineage.filter(|_| self.at.is_none()) {
             Some(lineage) => view.lineage_changed(&lineage)?,
             None => list_changed(view, Some(&self.namespace), self.at)?,

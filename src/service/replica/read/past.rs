@@ -1,5 +1,9 @@
 //! Reads of past states: an entry or a list at a moment, the history of a key, and the differences between two
 //! moments.
+//!
+//! Reads at a time use the last revision at or before that time. A binary search in the audit log finds it. Log time
+//! must have passed the requested time, or another change could follow. If nobody writes, a read that waits for this makes
+//! the leader add an empty command (`Op::Tick`), which advances log time.
 
 use std::time::Duration;
 

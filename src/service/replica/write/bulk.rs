@@ -1,5 +1,8 @@
 //! Bulk writes yield to small ones. While both arrive, a bulk write is followed by a pause of 1.5 times its duration, in
 //! which the nodes write their tables. Without small writes there are no pauses.
+//!
+//! Bulk writes wait for each other on the leader, so a small write waits for one of them at most. A publish or a rollback counts
+//! with the stored values that it writes.
 
 use std::sync::Mutex;
 use std::time::Duration;

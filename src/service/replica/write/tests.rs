@@ -87,7 +87,7 @@ fn a_leader_below_the_oldest_served_level_only_raises_it() {
     let node = world.node(1);
     node.state.set_level(Level::EVIDENCE);
     assert_eq!(write(&world, &node, set()).0, Err(WriteError::NoLeader));
-    let raise = set().map(|_| Write::from(crate::health::raise_level(Level::OLDEST_SERVED)));
+    let raise = set().map(|_| Write::from(Op::RaiseLevel { level: Level::OLDEST_SERVED, by: "0.6.0".to_owned() }));
     assert_eq!(write(&world, &node, raise).0, Ok(LogId::new(5, 1)));
     assert_eq!(write(&world, &node, set()).0, Ok(LogId::new(5, 2)));
 }

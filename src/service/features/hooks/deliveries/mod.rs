@@ -83,7 +83,7 @@ impl Deliveries {
         }
         let is_served = |name: &String| hooks.binary_search_by(|record| record.id.name.cmp(name)).is_ok();
         services.hooks.hook_failures().retain(|(name, group), _| *group != apply.group() || is_served(name));
-        self.served().retain(|name, it| is_served(name) || it.has_courier || !it.progress.attempts.is_empty());
+        self.served().retain(|name, hook| is_served(name) || hook.has_courier || !hook.progress.attempts.is_empty());
         hooks
     }
 
@@ -154,11 +154,11 @@ impl Deliveries {
         let host = &self.duties.host;
         loop {
             host.clock.sleep_until(host.clock.now().next_multiple(REPORT_INTERVAL.get())).await;
-            let take = |it: &mut Served| {
-                let is_due = it.progress.position != it.reported || !it.progress.attempts.is_empty();
+            let take = |served: &mut Served| {
+                let is_due = served.progress.position != served.reported || !served.progress.attempts.is_empty();
                 is_due.then(|| HookProgress {
-                    attempts: std::mem::take(&mut it.progress.attempts),
-                    ..it.progress.clone()
+                    attempts: std::mem::take(&mut served.progress.attempts),
+                    ..served.progress.clone()
                 })
             };
             let due: Vec<_> = self.served().values_mut().filter_map(take).collect();
