@@ -6,7 +6,7 @@ use confman_core::base::limits;
 
 #[test]
 fn a_lowered_limit_takes_effect_in_its_crate() {
-    let names = ["batchEntries", "keys::tree::TREE_BYTES_MAX", "replica::cluster::timers::OVERDUE_AFTER"];
+    let names = ["batchEntries", "keys::tree::TREE_BYTES_MAX", "health::timers::OVERDUE_AFTER"];
     limits::replace(names.map(|name| (name.to_owned(), 7)).into());
     assert_eq!(limits::BATCH_ENTRIES.get(), 7);
     assert_eq!(confman_storage::keys::TREE_BYTES_MAX.get(), 7);

@@ -167,7 +167,8 @@ pub(super) fn check(limits: &BTreeMap<String, usize>) -> Result<(), String> {
 /// The first row that a module begins with counts.
 const MOVED: &[(&str, &str)] = &[
     ("api::bulk", "replica::write::bulk"),
-    ("api::cluster", "replica::cluster"),
+    ("api::cluster", "health::actor"),
+    ("api::groups::changes", "routing::change_sources"),
     ("api::groups::compare", "features::compare"),
     ("api::groups::hooks", "features::hooks"),
     ("api::groups", "routing"),
