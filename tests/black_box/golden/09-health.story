@@ -69,7 +69,6 @@ The metrics of a node are for those who have a key.
 < confman_storage_full gauge
 < confman_history_bytes gauge
 < confman_watchers gauge
-< confman_backup_last_success_timestamp_seconds gauge
 < confman_raft_has_leader gauge
 < confman_raft_is_leader gauge
 < confman_raft_leader_changes_total counter
@@ -86,13 +85,14 @@ The metrics of a node are for those who have a key.
 < confman_link_slow gauge
 < confman_api_key_expiry_timestamp_seconds gauge
 < confman_quota_used_ratio gauge
+< confman_alarms gauge
+< confman_backup_last_success_timestamp_seconds gauge
+< confman_rollouts_aborted_total counter
+< http_server_request_duration_seconds histogram
+< confman_requests_refused_total counter
 < confman_instance_processes gauge
 < confman_instance_processes_failing_requests gauge
 < confman_instance_reports_dropped_total counter
-< confman_rollouts_aborted_total counter
-< confman_alarms gauge
-< http_server_request_duration_seconds histogram
-< confman_requests_refused_total counter
 < confman_hook_failures gauge
 
 > follower reader HEAD /metrics
