@@ -1,11 +1,17 @@
 //! Which reports a node keeps, and how those of several nodes are merged.
 
+use std::sync::Arc;
+
 use confman_core::base::NodeId;
+use confman_core::model::{Grants, Role};
+use futures_util::future::join_all;
 
 use super::*;
 use crate::rollouts::collected::NodeReports;
 use crate::rollouts::report::ProcessKey;
+use crate::rollouts::report_actor::{Arrival, ReportHandle};
 use crate::rollouts::store::{ReportQuery, ReportStore};
+use crate::testing::World;
 
 fn process(number: usize, process: usize) -> ProcessKey {
     ProcessKey { instance: instance(number), process: process.to_string() }
@@ -123,4 +129,39 @@ fn failed_requests_belong_to_old_values_only_if_the_process_had_no_others() {
     assert_eq!(blamed(report(1, 7, 7, 0), report(2, 8, 8, 2)), new);
     assert_eq!(blamed(report(1, 8, 7, 0), report(2, 8, 8, 20)), new);
     assert_eq!(blamed(report(1, 7, 7, 0), report(3, 8, 8, 20)), new);
+}
+
+fn arrival(key: ProcessKey, report: Report) -> Arrival {
+    Arrival { key, report, rights: Arc::new(Grants::everywhere(Role::Reader)), at: at(0) }
+}
+
+fn start_actor(world: &World) -> ReportHandle {
+    let (reports, actor) = ReportHandle::new();
+    world.host().spawn("reports", actor.run());
+    reports
+}
+
+#[test]
+fn a_snapshot_has_each_accepted_report_and_no_later_one() {
+    let world = World::new();
+    let reports = start_actor(&world);
+    // These are more than fit into the queue and the inbox together.
+    world.run(join_all((0..3_000).map(|number| reports.add(arrival(process(number, 1), numbered(1))))));
+    let before = world.run(reports.snapshot());
+    world.run(reports.add(arrival(process(0, 1), numbered(2))));
+    world.run(reports.forget(process(1, 1)));
+    let after = world.run(reports.snapshot());
+    assert_eq!(sequences(&before, None, usize::MAX), [1; 3_000]);
+    assert_eq!((sequences(&after, None, 1), sequences(&after, None, usize::MAX).len()), (vec![2], 2_999));
+}
+
+#[test]
+fn the_successor_of_a_crashed_process_gets_no_overlay_although_that_report_is_still_queued() {
+    let world = World::new();
+    let reports = start_actor(&world);
+    let rollout = first_stage().rollout;
+    assert!(world.run(reports.give(process(0, 1), rollout)));
+    world.run(reports.add(arrival(process(0, 1), ended(End::Crash))));
+    assert!(!world.run(reports.give(process(0, 2), rollout)));
+    assert!(world.run(reports.give(process(1, 1), rollout)));
 }
