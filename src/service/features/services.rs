@@ -203,7 +203,7 @@ impl Services {
         loop {
             clock.sleep_until(clock.now().next_multiple(EXPIRY_INTERVAL.get())).await;
             self.rollouts.expire(clock.now()).await;
-            self.groups.replicas().iter().for_each(|replica| replica.shared.rolling.forget_unused());
+            self.groups.all_replicas().iter().for_each(|replica| replica.shared.rolling.forget_unused());
         }
     }
 

@@ -88,3 +88,22 @@ impl RollingChanges {
         self.0.lock().expect("no holder of this lock can panic")
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use crate::testing::World;
+
+    #[test]
+    fn the_replica_of_group_0_forgets_a_change_that_nobody_reads() {
+        let world = World::new();
+        let node = world.node(1);
+        node.host.spawn("expiry", node.services.clone().expire());
+        let rolling = &node.api.shared.rolling;
+        rolling.last_write(&node.api.view().unwrap(), "1").unwrap();
+        assert_eq!(rolling.lock().len(), 1);
+        world.run(node.host.sleep(Duration::from_secs(2)));
+        assert_eq!(rolling.lock().len(), 0);
+    }
+}
