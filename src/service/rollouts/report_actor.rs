@@ -129,8 +129,7 @@ impl ReportActor {
         // Reports that keep coming must not delay the message. All earlier ones fit into the queue.
         for _ in 0..ARRIVALS_MAX.get() {
             let Ok(Arrival { key, report, rights, at }) = self.arrived.try_recv() else { return };
-            self.store.add(key.clone(), report, at);
-            self.store.set_rights(&key, rights);
+            self.store.add(key, report, rights, at);
         }
     }
 }

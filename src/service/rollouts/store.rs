@@ -49,7 +49,7 @@ struct Stored {
     report: Report,
     arrived_at: Monotonic,
     /// The rights with which the process has polled.
-    rights: Option<Arc<Grants>>,
+    rights: Arc<Grants>,
 }
 
 pub(super) struct Counts {
@@ -69,7 +69,7 @@ impl ReportQuery {
 
 impl ReportStore {
     /// Keeps a report, unless it was overtaken or exceeds a limit.
-    pub fn add(&mut self, key: ProcessKey, mut report: Report, now: Monotonic) {
+    pub fn add(&mut self, key: ProcessKey, mut report: Report, rights: Arc<Grants>, now: Monotonic) {
         let old = self.reports.get(&key);
         (report.history, report.course) = match old {
             Some(old) if old.report.sequence > report.sequence => return,
@@ -89,7 +89,7 @@ impl ReportStore {
             if let Some(rollout) = report.crashed_on() {
                 self.crashes.insert(key.instance.clone(), rollout);
             }
-            self.reports.insert(key, Stored { report, arrived_at: now, rights: None });
+            self.reports.insert(key, Stored { report, arrived_at: now, rights });
         } else {
             self.dropped += 1;
             // The old report must not go on vouching for the process.
@@ -97,17 +97,10 @@ impl ReportStore {
         }
     }
 
-    /// Records the rights of a process, if its report is kept.
-    pub fn set_rights(&mut self, key: &ProcessKey, rights: Arc<Grants>) {
-        if let Some(stored) = self.reports.get_mut(key) {
-            stored.rights = Some(rights);
-        }
-    }
-
     /// The last poll of each process of these namespaces.
     pub fn last_polls(&self, namespaces: BTreeSet<Namespace>, now: Monotonic) -> Vec<LastPoll> {
         let last_poll = |(key, report): (ProcessKey, Report)| {
-            let rights = self.reports.get(&key)?.rights.clone()?;
+            let rights = self.reports.get(&key)?.rights.clone();
             let is_running = report.end.is_none() && !report.has_vanished();
             Some(LastPoll { key, sequence: report.sequence, is_running, followed: report.followed, rights })
         };

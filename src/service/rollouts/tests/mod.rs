@@ -13,11 +13,12 @@ mod wave;
 mod windows;
 mod world;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use confman_core::base::{LogId, Monotonic, WallTime};
 use confman_core::model::{
-    Canaries, InstanceId, Key, Namespace, Progress, RolloutAttempt, RolloutPlan, Stage, StageId,
+    Canaries, Grants, InstanceId, Key, Namespace, Progress, Role, RolloutAttempt, RolloutPlan, Stage, StageId,
 };
 
 use super::canaries::{OnlyNamespace, RolloutView};
@@ -68,6 +69,10 @@ fn key(text: &str) -> Key {
 
 fn instance(number: usize) -> InstanceKey {
     InstanceKey { namespace: shop(), id: InstanceId { name: format!("shop-{number}"), principal: "app".to_owned() } }
+}
+
+fn rights() -> Arc<Grants> {
+    Arc::new(Grants::everywhere(Role::Reader))
 }
 
 fn first_stage() -> StageId {

@@ -1,9 +1,6 @@
 //! Which reports a node keeps, and how those of several nodes are merged.
 
-use std::sync::Arc;
-
 use confman_core::base::NodeId;
-use confman_core::model::{Grants, Role};
 use futures_util::future::join_all;
 
 use super::*;
@@ -38,11 +35,11 @@ fn response(node: u64, uptime: u64, reports: Vec<(ProcessKey, Report)>) -> (Node
 fn a_late_report_does_not_replace_a_newer_one_and_pages_keep_processes_together() {
     let mut store = ReportStore::default();
     for (number, worker, sequence) in [(0, 1, 5), (0, 1, 4), (0, 2, 6), (1, 1, 7), (2, 1, 8)] {
-        store.add(process(number, worker), numbered(sequence), at(0));
+        store.add(process(number, worker), numbered(sequence), rights(), at(0));
     }
     let mut elsewhere = process(3, 1);
     elsewhere.instance.namespace = namespace("shop/eu");
-    store.add(elsewhere, numbered(9), at(0));
+    store.add(elsewhere, numbered(9), rights(), at(0));
     assert_eq!(sequences(&store, None, 1), [5, 6]);
     assert_eq!(sequences(&store, Some(instance(0)), 1), [7]);
     assert_eq!(sequences(&store, Some(instance(1)), 9), [8]);
@@ -52,11 +49,11 @@ fn a_late_report_does_not_replace_a_newer_one_and_pages_keep_processes_together(
 fn a_principal_at_its_limit_leaves_room_for_others_and_loses_its_silent_reports_first() {
     let mut store = ReportStore::default();
     for worker in 0..90 {
-        store.add(process(0, worker), of_mebibytes(1), at(0));
+        store.add(process(0, worker), of_mebibytes(1), rights(), at(0));
     }
     let mut quiet = process(0, 1);
     quiet.instance.id.principal = "quiet".into();
-    store.add(quiet, of_mebibytes(1), at(0));
+    store.add(quiet, of_mebibytes(1), rights(), at(0));
     assert_eq!(sequences(&store, None, 9).len(), 72);
     assert_eq!(store.counts(at(0)).dropped, 19);
     store.expire(at(31));
@@ -68,8 +65,8 @@ fn a_principal_at_its_limit_leaves_room_for_others_and_loses_its_silent_reports_
 #[test]
 fn a_dropped_report_takes_the_previous_one_of_its_process_with_it() {
     let mut store = ReportStore::default();
-    store.add(process(0, 1), running(0), at(0));
-    store.add(process(0, 1), of_mebibytes(81), at(1));
+    store.add(process(0, 1), running(0), rights(), at(0));
+    store.add(process(0, 1), of_mebibytes(81), rights(), at(1));
     assert!(store.is_empty());
 }
 
@@ -119,8 +116,8 @@ fn failed_requests_belong_to_old_values_only_if_the_process_had_no_others() {
     };
     let blamed = |old: Report, new: Report| {
         let mut store = ReportStore::default();
-        store.add(process(0, 1), old, at(0));
-        store.add(process(0, 1), new, at(4));
+        store.add(process(0, 1), old, rights(), at(0));
+        store.add(process(0, 1), new, rights(), at(4));
         let (_, last) = store.select(&ReportQuery::all([shop()].into()), at(4)).remove(0);
         last.course.streak.expect("requests have failed").spell.held
     };
@@ -132,7 +129,7 @@ fn failed_requests_belong_to_old_values_only_if_the_process_had_no_others() {
 }
 
 fn arrival(key: ProcessKey, report: Report) -> Arrival {
-    Arrival { key, report, rights: Arc::new(Grants::everywhere(Role::Reader)), at: at(0) }
+    Arrival { key, report, rights: rights(), at: at(0) }
 }
 
 fn start_actor(world: &World) -> ReportHandle {

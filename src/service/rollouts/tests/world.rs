@@ -107,7 +107,7 @@ impl World {
         for process in self.processes.extract_if(.., |process| !process.is_parent && which(process)) {
             if end.is_some() {
                 let report = Report { end, ..process.report() };
-                self.store.add(process.key(), report.clone(), at(self.time));
+                self.store.add(process.key(), report.clone(), rights(), at(self.time));
                 self.endings.push((self.time, process.key(), report));
             }
             self.due.extend(pause.map(|pause| (self.time + pause, process.host)));
@@ -123,7 +123,7 @@ impl World {
     pub fn forget_all_but_the_first_ending(&mut self) {
         self.forget_reports();
         let (time, key, report) = self.endings[0].clone();
-        self.store.add(key, report, at(time));
+        self.store.add(key, report, rights(), at(time));
     }
 
     /// Each process serves 20 requests, of which this many fail.
@@ -171,7 +171,7 @@ impl World {
                 self.reached.insert(process.host);
             }
             if has_news || process.exposure.unwrap_or(process.age) % 5 == 0 {
-                self.store.add(key, process.report(), at(self.time));
+                self.store.add(key, process.report(), rights(), at(self.time));
             }
         }
     }
