@@ -52,6 +52,11 @@ pub fn claims(cluster: &Cluster, group: GroupId) -> Option<(u64, u64)> {
     leaders.map(|(node, report)| (report.term.0, node)).max()
 }
 
+/// The nodes that have the newest claims to lead, in all groups.
+pub fn claimants(cluster: &Cluster) -> Vec<u64> {
+    newest_registry(cluster).ids().filter_map(|group| Some(claims(cluster, group)?.1)).collect()
+}
+
 /// The last entry that a running node has applied in a group.
 pub fn applied(cluster: &Cluster, node: u64, group: GroupId) -> Option<LogId> {
     cluster.node(node)?.1.groups()?.replica_reports().iter().find(|report| report.group == group)?.applied

@@ -10,7 +10,7 @@ use serde_json::json;
 use super::lasting::Seats;
 use super::requests::{PAUSE, Requests};
 use crate::clients::status_client;
-use crate::cluster::leaders::{applied, claims};
+use crate::cluster::leaders::{applied, claimants};
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::liveness::blame::{Culprit, Faulty};
 use crate::runtime::{elapsed, sleep};
@@ -47,7 +47,7 @@ impl Blame<'_> {
         loop {
             let report = alarms(&client).await;
             seen.extend(report.iter().flatten().cloned());
-            let leaders = Vec::from_iter(self.requests.groups().filter_map(|group| Some(claims(cluster, group)?.1)));
+            let leaders = claimants(cluster);
             let mut culprits = self.plan.lasting.iter().flat_map(|fault| self.culprits(fault));
             let judged = match (&report, culprits.find(|it| !seen.iter().any(|alarm| it.is_named_by(alarm)))) {
                 (Err(why), _) => Err(why.clone()),
