@@ -52,9 +52,17 @@ pub fn claims(cluster: &Cluster, group: GroupId) -> Option<(u64, u64)> {
     leaders.map(|(node, report)| (report.term.0, node)).max()
 }
 
-/// The nodes that have the newest claims to lead, in all groups.
+/// The nodes that have the newest claims to lead, in all groups. A node can lead a group although it serves no clients.
 pub fn claimants(cluster: &Cluster) -> Vec<u64> {
-    newest_registry(cluster).ids().filter_map(|group| Some(claims(cluster, group)?.1)).collect()
+    let mut newest = BTreeMap::new();
+    for node in cluster.world().nodes() {
+        let Some(groups) = cluster.node(node).and_then(|(_, running)| running.groups()) else { continue };
+        for report in groups.replica_reports().into_iter().filter(|report| report.role == RaftRole::Leader) {
+            let claim = newest.entry(report.group).or_insert((report.term, node));
+            *claim = (report.term, node).max(*claim);
+        }
+    }
+    newest.into_values().map(|(_, node)| node).collect()
 }
 
 /// The last entry that a running node has applied in a group.
