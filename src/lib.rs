@@ -100,9 +100,9 @@ pub mod wire {
         ReplaceMemberRequest, ReportingInstances, ResourceList, Role, RollbackRequest, Rollout, RolloutProgress,
         RolloutStage, RotateApiKeyRequest, RotateHookRequest, SearchItem, SearchList, SetGrantRequest,
         SetNamespaceRequest, SetQuotaRequest, SetRequest, SignIn, SkipMessageRequest, Slug, SplitPreview, SplitRequest,
-        SplitTransaction, TYPE_BASE, TransferRequest, TxnAnswer, TxnOp, TxnOutcome, TxnRequest, TxnResult, Unsayable,
-        ValueType, Variables, Violation, Warning, WatchAction, WatchEvent, WatchMessage, WatchPage, WatchTicket,
-        from_json, parseable_yaml, yaml_documents,
+        SplitTransaction, TYPE_BASE, TransferRequest, TxnAnswer, TxnOp, TxnOutcome, TxnRequest, TxnResult,
+        Unrepresentable, ValueType, Variables, Violation, Warning, WatchAction, WatchEvent, WatchMessage, WatchPage,
+        WatchTicket, from_json, parseable_yaml, yaml_documents,
     };
 
     /// Entries, policies, change requests and hooks with all their members.

@@ -229,8 +229,7 @@ impl Client {
 
     /// The idempotency key of the caller, or a random one.
     fn idempotency_key(&self) -> Result<HeaderValue, Error> {
-        let random =
-            || format!("{:032x}", self.inner.rng.lock().expect("no holder of this lock can panic").random::<u128>());
+        let random = || format!("{:032x}", self.inner.rng.lock().random::<u128>());
         let key = self.idempotency_key.clone().unwrap_or_else(random);
         let invalid = || "the idempotency key contains a character that is not allowed".to_owned();
         HeaderValue::from_str(&key).map_err(|_| Error::Invalid(invalid()))
@@ -528,13 +527,13 @@ impl Client {
     }
 
     fn new_request_id(&self) -> RequestId {
-        RequestId::from_random(self.inner.rng.lock().expect("no holder of this lock can panic").random())
+        RequestId::from_random(self.inner.rng.lock().random())
     }
 
     /// Between half of the pause and all of it, so that clients that failed at the same time do not retry at the same
     /// time.
     pub(super) fn jittered(&self, pause: Duration) -> Duration {
-        let factor = self.inner.rng.lock().expect("no holder of this lock can panic").random_range(0.5..1.0);
+        let factor = self.inner.rng.lock().random_range(0.5..1.0);
         pause.mul_f64(factor)
     }
 }

@@ -34,7 +34,7 @@ impl Client {
         let node = match old {
             Some(home) if now < home.next_return => return None,
             Some(home) => home.node,
-            None => self.inner.rng.lock().expect("no holder of this lock can panic").random_range(0..addresses.len()),
+            None => self.inner.rng.lock().random_range(0..addresses.len()),
         };
         let next_return = now.after(self.jittered(PAUSE_MAX));
         self.session(|session| session.home = Some(Home { node, next_return }));

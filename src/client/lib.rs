@@ -21,7 +21,7 @@
 //! | `feed/poll.rs`, `feed/reporter.rs` | the polls of an instance, and what it reports |
 //! | `home.rs` | the node to which an instance returns |
 //! | `live.rs` | those entries as a value of the caller's type |
-//! | `plans/` | makes, rehearses and executes plans of many changes |
+//! | `plans/` | makes, checks and executes plans of many changes |
 //! | `error.rs` | errors; each says whether a write may have been executed |
 //!
 //! Errors are decided by the slug and the members of a problem. Its member `cause` has the text without advice for REST clients,
@@ -70,7 +70,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use confman_core::base::{RequestId, SessionToken, WallTime};
-use confman_core::host::{ClientHost, Rng};
+use confman_core::host::{ClientHost, SharedRng};
 use confman_core::wire::Rollout;
 pub use error::{Error, Refusal};
 pub use feed::LiveError;
@@ -121,7 +121,7 @@ struct Inner {
     host: ClientHost,
     pool: Pool,
     session: Mutex<Session>,
-    rng: Mutex<Rng>,
+    rng: SharedRng,
 }
 
 /// What the client has learned from earlier responses.
@@ -153,7 +153,7 @@ struct Session {
 
 impl Client {
     pub fn new(config: ClientConfig, host: ClientHost) -> Client {
-        let rng = Mutex::new(host.entropy.fork("client"));
+        let rng = SharedRng::new(host.entropy.fork("client"));
         let pool = Pool::new(host.clock.clone());
         let inner = Inner { config, host, pool, session: Mutex::default(), rng };
         Client {

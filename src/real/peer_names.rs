@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use confman_core::base::AlarmName;
 use confman_core::host::BoxFuture;
-use confman_core::metrics::{Metrics, Trouble};
+use confman_core::metrics::{LocalAlarm, Metrics};
 use tokio::time::{Instant, timeout};
 
 use super::resolver::resolve;
@@ -52,7 +52,7 @@ struct Unanswered {
 
 /// Reports a resolver that fails for the names of all other nodes.
 pub fn watch_resolver(metrics: &Metrics) {
-    metrics.register_check(|| PEER_NAMES.trouble());
+    metrics.register_check(|| PEER_NAMES.alarm());
 }
 
 impl PeerNames {
@@ -103,7 +103,7 @@ impl PeerNames {
         found
     }
 
-    fn trouble(&self) -> Option<Trouble> {
+    fn alarm(&self) -> Option<LocalAlarm> {
         let is_failing = |it: &Unanswered| it.first.elapsed() >= FAILING_AFTER && it.last.elapsed() < REPORTED_FOR;
         let detail = "gets no response from its resolver for the names of other nodes, and reaches only those whose \
                       addresses it remembers. Check /etc/resolv.conf and the name servers before you restart it";
@@ -111,7 +111,7 @@ impl PeerNames {
             .unanswered
             .as_ref()
             .is_some_and(is_failing)
-            .then(|| Trouble::new(AlarmName::ResolverFailing, detail))
+            .then(|| LocalAlarm::new(AlarmName::ResolverFailing, detail))
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -178,9 +178,9 @@ mod tests {
             *fault.lock().unwrap() = (prefix, kind);
             assert_eq!(finds(&names, "a:1").await, is_found, "{prefix} {kind}");
             sleep(FAILING_AFTER).await;
-            assert_eq!(names.trouble().is_some(), is_reported, "{prefix} {kind}");
+            assert_eq!(names.alarm().is_some(), is_reported, "{prefix} {kind}");
             sleep(REPORTED_FOR).await;
-            assert_eq!(names.trouble(), None);
+            assert_eq!(names.alarm(), None);
         }
     }
 

@@ -1,20 +1,20 @@
-//! Makes, rehearses and executes a plan, as `promote`, `revert`, `rollback --to` and `import` do. The model checks its requests.
+//! Makes, checks and executes a plan, as `promote`, `revert`, `rollback --to` and `import` do. The model checks its requests.
 
 use confman_client::Client;
-use confman_client::plans::{Event, Execution, Rehearsal, Review};
+use confman_client::plans::{DryRuns, Event, Execution, Review};
 use confman_core::wire::{FailedCompare, PlanRequest, TxnAnswer, TxnOp, TxnRequest};
-use confman_plans::plan::{self, Pace, Plan, Revert, Wish};
+use confman_plans::plan::{self, Goal, Pace, Plan, Revert};
 use serde_json::{Value, json};
 
 use crate::trace::Trace;
 
 /// Fails if the execution does not do what the plan has shown. It may be refused or interrupted at any point.
-pub(super) async fn carry_out(client: &Client, wish: &Value, pace: Pace, trace: &Trace) -> Result<(), String> {
-    let wish = match serde_json::from_value(wish.clone()) {
-        Ok(PlanRequest { namespace: Some(of), edits: Some(edits), .. }) => Wish::Edits(of, edits),
-        Ok(PlanRequest { namespace: Some(of), promote: Some(promotion), .. }) => Wish::Promotion(of, promotion),
-        Ok(PlanRequest { namespace: Some(of), rollback: Some(rollback), .. }) => Wish::Rollback(of, rollback),
-        Ok(PlanRequest { namespace, revert: Some(revert), .. }) => Wish::Revert(Revert {
+pub(super) async fn carry_out(client: &Client, goal: &Value, pace: Pace, trace: &Trace) -> Result<(), String> {
+    let goal = match serde_json::from_value(goal.clone()) {
+        Ok(PlanRequest { namespace: Some(of), edits: Some(edits), .. }) => Goal::Edits(of, edits),
+        Ok(PlanRequest { namespace: Some(of), promote: Some(promotion), .. }) => Goal::Promotion(of, promotion),
+        Ok(PlanRequest { namespace: Some(of), rollback: Some(rollback), .. }) => Goal::Rollback(of, rollback),
+        Ok(PlanRequest { namespace, revert: Some(revert), .. }) => Goal::Revert(Revert {
             revisions: revert.revision.parse().into_iter().collect(),
             within: namespace,
             includes_secrets: revert.secrets,
@@ -24,10 +24,10 @@ pub(super) async fn carry_out(client: &Client, wish: &Value, pace: Pace, trace: 
         }),
         _ => return Ok(()),
     };
-    let Some(plan) = plan::make(client, wish, pace).await.ok().filter(|it| it.notes.problems.is_empty()) else {
+    let Some(plan) = plan::make(client, goal, pace).await.ok().filter(|it| it.notes.problems.is_empty()) else {
         return Ok(());
     };
-    let Ok(route) = Rehearsal::new(client, &plan, false).route(Review::Never).await else { return Ok(()) };
+    let Ok(route) = DryRuns::new(client, &plan, false).route(Review::Never).await else { return Ok(()) };
     let (mut execution, mut written, mut kept) = (Execution::new(client.clone(), &plan, route.writes), 0, 0);
     let is_complete = loop {
         if let Some(transaction) = execution.pending_transaction() {

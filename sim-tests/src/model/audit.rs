@@ -10,6 +10,7 @@ use sha2::{Digest, Sha256};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::access::grants_of;
+use super::conceal::{Recipient, is_whole};
 use super::environments::is_secret;
 use super::erasure::{Applied, Erased};
 use super::inherited::Inheritance;
@@ -19,7 +20,6 @@ use super::pattern::{any, optional, variable};
 use super::reads::Reading;
 use super::request::{Read, Role};
 use super::state::{Change, Cut, Id, State, text};
-use super::veil::{Recipient, is_whole};
 
 /// The members of an event that its hash covers.
 const HASHED: [&str; 13] = [
@@ -185,10 +185,11 @@ impl Reading<'_> {
     pub(super) fn check_audit(&mut self, read: &Read, namespace: Option<&str>, version: LogId) -> Result<(), String> {
         let (state, logs, caller, told) = (self.state, self.logs, self.caller, self.told);
         self.check_status(200)?;
-        let heir = namespace.filter(|_| self.request.is_effective);
+        let descendant = namespace.filter(|_| self.request.is_effective);
         let is_own = |it: &Change| namespace.is_none_or(|only| only == it.namespace) && caller.reads(&it.namespace);
         let ended = self.exchange.ended();
-        let inheritance = |cut: &Cut| heir.map(|heir| Inheritance::new(state, logs, heir, cut, ended));
+        let inheritance =
+            |cut: &Cut| descendant.map(|descendant| Inheritance::new(state, logs, descendant, cut, ended));
         let position = match self.continued() {
             Some(position) => position,
             None if self.request.is_head => return Ok(()),
@@ -206,7 +207,7 @@ impl Reading<'_> {
         let applied = &self.applied();
         let filters = if let Read::Audit(_, filters) = read { &filters[..] } else { &[] };
         // A search reads in several steps, and has the version of the first.
-        let is_search = !filters.is_empty() || heir.is_some();
+        let is_search = !filters.is_empty() || descendant.is_some();
         let own_floor = if is_search { logs.floor_by(GroupId::MAIN, ended) } else { 0 };
         let audit = Audit { state, logs, version: (!logs.has_groups()).then_some(version), own_floor, applied };
         let cut = position.cut.clone();

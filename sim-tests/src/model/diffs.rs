@@ -75,7 +75,7 @@ impl<'a> Reading<'a> {
         before: Option<&Value>,
         after: Option<&Value>,
     ) -> Option<Item<'a>> {
-        let [before, after] = [before, after].map(|entry| entry.map(|entry| self.veiled(entry)));
+        let [before, after] = [before, after].map(|entry| entry.map(|entry| self.concealed(entry)));
         let (before, after) = (before.as_deref(), after.as_deref());
         let change = match (before, after) {
             _ if before == after => return None,

@@ -22,7 +22,7 @@ impl<'a> Reading<'a> {
             return Ok(());
         }
         resolved[0].must_succeed()?;
-        let row = self.veiled_resolved(&resolved[0]);
+        let row = self.concealed_resolved(&resolved[0]);
         let Some(entry) = self.seen(&row, namespace) else {
             return self.check_all(&Expected::problem(403, "forbidden"));
         };
@@ -74,7 +74,7 @@ impl<'a> Reading<'a> {
 
     fn item<'v>(&self, number: usize, resolved: &'v Resolved<'_>, filter: &Filter, fields: Option<&str>) -> Item<'v> {
         let is_masked = self.request.is_masked || fields.is_some_and(|it| !it.contains("value"));
-        let entry = self.veiled_resolved(resolved);
+        let entry = self.concealed_resolved(resolved);
         let is_named = self.withheld().contains(&entry["key"]);
         let lacks_a_source = resolved.may_be_withheld && (is_named || !resolved.may_succeed);
         if lacks_a_source || !is_masked && !self.caller.may_see(&entry) {

@@ -176,7 +176,7 @@ impl Reading<'_> {
     /// An old plain value reads like a secret while its entry is one. The node must hide it if that holds in all
     /// states within the bounds of the request. It may if that holds in any state from `since` on, because a watch keeps
     /// its events. `is_hidden` then tells what it has done. From level 7 on, it stays hidden after that.
-    pub(super) fn veiled_since<'v>(
+    pub(super) fn concealed_since<'v>(
         &self,
         entry: &'v Value,
         since: Option<LogId>,
@@ -202,15 +202,15 @@ impl Reading<'_> {
         let must_hide = states_from(since.max(least)).all(makes_secret);
         let mut row = Cow::Borrowed(entry);
         let is_of_secret = states_from(since).any(makes_secret) && (must_hide || is_hidden());
-        if is_of_secret || self.is_veiled(entry).or_else(&is_hidden) {
+        if is_of_secret || self.is_concealed(entry).or_else(&is_hidden) {
             row.to_mut()["secret"] = true.into();
         }
         row
     }
 
     /// The same for a read of a state.
-    pub(super) fn veiled<'v>(&self, entry: &'v Value) -> Cow<'v, Value> {
-        self.unless_erased(self.veiled_since(entry, self.told.version, || {
+    pub(super) fn concealed<'v>(&self, entry: &'v Value) -> Cow<'v, Value> {
+        self.unless_erased(self.concealed_since(entry, self.told.version, || {
             matches!(self.told.status.as_u16(), 400 | 403)
                 || self.told.body["withheld"].as_array().is_some_and(|keys| keys.contains(&entry["key"]))
                 || self.has_as_secret(entry)

@@ -29,7 +29,7 @@ impl Reading<'_> {
         }
         self.check_not_erased(entries.iter().map(|it| &*it.entry))?;
         let is_hidden = |resolved: &Resolved<'_>| {
-            let entry = self.veiled_resolved(resolved);
+            let entry = self.concealed_resolved(resolved);
             if request.is_masked { resolved.uses_secret || is_secret(&entry) } else { !self.caller.may_see(&entry) }
         };
         let shown = Vec::from_iter(entries.iter().filter(|it| !is_hidden(it)).map(|it| &*it.entry));

@@ -14,7 +14,7 @@ use super::state::{Change, Cut, Id, State};
 pub struct Inheritance<'a> {
     state: &'a State,
     logs: &'a Logs,
-    heir: &'a str,
+    descendant: &'a str,
     /// The floors that those replicas can have had.
     floors: Vec<u64>,
     /// An index of group 0 that the node has applied.
@@ -25,21 +25,21 @@ pub struct Inheritance<'a> {
 
 impl<'a> Inheritance<'a> {
     /// `cut` is the state of the page.
-    pub fn new(state: &'a State, logs: &'a Logs, heir: &'a str, cut: &Cut, ended: Duration) -> Inheritance<'a> {
-        let group = logs.owner(heir);
+    pub fn new(state: &'a State, logs: &'a Logs, descendant: &'a str, cut: &Cut, ended: Duration) -> Inheritance<'a> {
+        let group = logs.owner(descendant);
         let applied = cut.index(GroupId::MAIN);
         // The replica of another group can be on another node, and lag.
         let oldest = if group == GroupId::MAIN { applied } else { applied.min(logs.birth(group)) };
-        Inheritance { state, logs, heir, floors: logs.floors(group, oldest, ended), applied, ended }
+        Inheritance { state, logs, descendant, floors: logs.floors(group, oldest, ended), applied, ended }
     }
 
     /// Whether the event of a change is inherited. `None` if that depends on the replica, and on when it was asked.
     pub fn has(&self, change: &Change) -> Option<bool> {
         let at = change.stamp.at;
-        if self.logs.index_in(self.logs.owner(self.heir), at).is_none() {
+        if self.logs.index_in(self.logs.owner(self.descendant), at).is_none() {
             return Some(false);
         }
-        // An event has the old value too, so the heir must have seen both.
+        // An event has the old value too, so the descendant must have seen both.
         let mut states = Vec::from_iter(self.floors.iter().map(|floor| [0, 1].map(|n| (at.index.0 - n).max(*floor))));
         states.dedup();
         let mut verdicts = states.into_iter().map(|indexes| match indexes.map(|index| self.shows(change, index)) {
@@ -50,7 +50,7 @@ impl<'a> Inheritance<'a> {
         first.filter(|_| verdicts.all(|other| other == first))
     }
 
-    /// Whether the heir gets the row of a change at an index. `None` if that depends on a split during the request.
+    /// Whether the descendant gets the row of a change at an index. `None` if that depends on a split during the request.
     fn shows(&self, change: &Change, index: u64) -> Option<bool> {
         let key = match &change.id {
             Id::Entry((_, key)) => key,
@@ -58,13 +58,13 @@ impl<'a> Inheritance<'a> {
             Id::Namespace(_) if change.notes.iter().any(|(member, _)| *member == "detail") => "",
             _ => return Some(false),
         };
-        let cut = self.logs.cut(self.logs.owner(self.heir), index);
-        let sources = self.state.sources(self.heir, &cut);
+        let cut = self.logs.cut(self.logs.owner(self.descendant), index);
+        let sources = self.state.sources(self.descendant, &cut);
         let Some(place) = sources.iter().position(|source| *source == change.namespace) else { return Some(false) };
         if self.state.winner(&sources[..place], key, &cut).is_some() {
             return Some(false);
         }
-        let splits = self.state.separating_splits(self.logs, self.heir, &cut);
+        let splits = self.state.separating_splits(self.logs, self.descendant, &cut);
         if splits.iter().any(|group| self.logs.birth(*group) <= self.applied) {
             return Some(false);
         }

@@ -46,7 +46,7 @@ pub struct Logged {
     /// The member `rollout` of a step, with its outcomes. A node adds them if the request asks for default stages.
     pub plan: Option<Box<(serde_json::Value, u64)>>,
     /// What its node has found in the history. The drill of the way back checks these verdicts.
-    pub hindsight: Option<confman_core::model::Hindsight>,
+    pub assessment: Option<confman_core::model::Assessment>,
     /// What its node has read in other groups, or in its settings.
     pub findings: Option<Box<confman_core::model::Findings>>,
     /// It has the URL or a signing key of a hook as plain text.
@@ -61,7 +61,7 @@ pub struct Checked {
     /// The revision of the row that the values are from, if the request does not contain them.
     pub source: Option<LogId>,
     /// When descendants of these namespaces last changed what they ask of them.
-    pub heirs: Option<LogId>,
+    pub descendants: Option<LogId>,
 }
 
 /// See [`Logged`].

@@ -38,6 +38,7 @@ mod applications;
 mod attempts;
 mod audit;
 mod causes;
+mod conceal;
 mod consul;
 mod diffs;
 mod entries;
@@ -84,7 +85,6 @@ mod tokens;
 mod tree;
 mod tree_delete;
 mod types;
-mod veil;
 mod watch;
 mod writes;
 

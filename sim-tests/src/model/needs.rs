@@ -237,7 +237,7 @@ impl Model {
         let rows = |path: &str| {
             self.state.changes(&Id::Namespace(path.to_owned())).filter_map(|change| change.after.as_deref())
         };
-        let has_cut_heir =
+        let has_cut_descendant =
             self.state.namespaces().any(|path| is_cut(path) && rows(path).any(|row| row["parents"].is_array()));
         let written: Vec<&str> = match op {
             Op::Write(Write::Step(id, Step::Publish(_) | Step::PublishAtOnce(_) | Step::Revert)) => {
@@ -250,7 +250,7 @@ impl Model {
             }
             _ => return false,
         };
-        has_cut_heir || written.into_iter().any(is_cut)
+        has_cut_descendant || written.into_iter().any(is_cut)
     }
 
     fn scope(&self, op: &Op, known: u64) -> Scope {

@@ -14,15 +14,15 @@ use super::state::{Cut, State, text};
 
 impl State {
     /// The splits that separate a namespace from the ancestors that it has in a state.
-    pub fn separating_splits(&self, logs: &Logs, heir: &str, cut: &Cut) -> Vec<GroupId> {
-        let own = logs.owner(heir);
-        let others = self.sources(heir, cut).into_iter().map(|source| logs.owner(&source));
+    pub fn separating_splits(&self, logs: &Logs, descendant: &str, cut: &Cut) -> Vec<GroupId> {
+        let own = logs.owner(descendant);
+        let others = self.sources(descendant, cut).into_iter().map(|source| logs.owner(&source));
         others.filter(|other| *other != own).flat_map(|other| [own, other]).filter(|it| *it != GroupId::MAIN).collect()
     }
 
     /// Whether a split can have taken an ancestor of this state away, at a time of the run.
-    pub fn may_lack_a_parent(&self, logs: &Logs, heir: &str, cut: &Cut, time: Duration) -> bool {
-        self.separating_splits(logs, heir, cut).into_iter().any(|group| logs.is_split_by(group, time))
+    pub fn may_lack_a_parent(&self, logs: &Logs, descendant: &str, cut: &Cut, time: Duration) -> bool {
+        self.separating_splits(logs, descendant, cut).into_iter().any(|group| logs.is_split_by(group, time))
     }
 }
 
@@ -73,12 +73,12 @@ impl<'a> Reading<'a> {
     fn may_lack_a_parent(&self, needed: &Needed<'_>) -> bool {
         let is_plan = matches!(self.request.op, Op::Read(Read::Plan(_)));
         let reads_parents = self.request.is_effective || self.request.resolves || is_plan;
-        let Some(heir) = needed.namespace.filter(|_| reads_parents) else { return false };
+        let Some(descendant) = needed.namespace.filter(|_| reads_parents) else { return false };
         let mut states = self.state.states(self.logs, needed.group, needed.oldest, self.exchange.ended());
         if !needed.with_later {
             states.truncate(1);
         }
-        states.iter().any(|cut| self.state.may_lack_a_parent(self.logs, heir, cut, self.exchange.ended()))
+        states.iter().any(|cut| self.state.may_lack_a_parent(self.logs, descendant, cut, self.exchange.ended()))
     }
 
     /// The oldest state of a group with which a read of the current state can begin.

@@ -329,12 +329,12 @@ impl Reading<'_> {
             self.is_erased(entry, || self.told.items().iter().any(is_hidden))
         };
         let erased = Vec::from_iter(changes[..kept].iter().map(|it| it.after.as_deref().is_some_and(is_erased)));
-        let is_veiled = |entry: &Value| {
+        let is_concealed = |entry: &Value| {
             let is_hidden = |item: &Value| item["revision"] == entry["revision"] && is_secret(item);
-            self.is_veiled(entry).or_else(|| self.told.items().iter().any(is_hidden))
+            self.is_concealed(entry).or_else(|| self.told.items().iter().any(is_hidden))
         };
-        let veiled: Vec<bool> =
-            changes[..kept].iter().map(|change| change.after.as_deref().is_some_and(is_veiled)).collect();
+        let concealed: Vec<bool> =
+            changes[..kept].iter().map(|change| change.after.as_deref().is_some_and(is_concealed)).collect();
         let items = changes[..kept].iter().enumerate().skip(position.next).map(|(number, change)| {
             let Change { stamp, before, after, .. } = change;
             let mut item = after.as_deref().cloned().unwrap_or_else(|| {
@@ -345,7 +345,7 @@ impl Reading<'_> {
                 })
             });
             item["deleted"] = after.is_none().into();
-            if veiled[number] {
+            if concealed[number] {
                 item["secret"] = true.into();
             }
             if erased[number] {

@@ -33,7 +33,7 @@ struct Page<'a> {
     cut: Cut,
     /// What all pages so far have read. A cursor may have passed the place of any other change.
     common: Cut,
-    heirs: Vec<Inheritance<'a>>,
+    descendants: Vec<Inheritance<'a>>,
 }
 
 impl Reading<'_> {
@@ -50,8 +50,10 @@ impl Reading<'_> {
             return Err("it is older than the page before".to_owned());
         }
         let selected = state.namespaces().filter(|it| is_within(it, top) && caller.reads(it));
-        let heirs = selected.map(|heir| Inheritance::new(state, logs, heir, &common, self.exchange.ended())).collect();
-        let page = Page { state, logs, caller, told, top, cut, common, heirs };
+        let descendants = selected
+            .map(|descendant| Inheritance::new(state, logs, descendant, &common, self.exchange.ended()))
+            .collect();
+        let page = Page { state, logs, caller, told, top, cut, common, descendants };
         self.check_fresh(&page.cut, |it| {
             is_listed(it) && page.selects(&it.namespace) && page.has_group_of(&it.namespace)
         })?;
@@ -118,7 +120,7 @@ impl Page<'_> {
         if self.selects(&change.namespace) {
             return Some(true);
         }
-        let verdicts = Vec::from_iter(self.heirs.iter().map(|heir| heir.has(change)));
+        let verdicts = Vec::from_iter(self.descendants.iter().map(|descendant| descendant.has(change)));
         let is_inherited = verdicts.contains(&Some(true));
         (is_inherited || !verdicts.contains(&None)).then_some(is_inherited)
     }

@@ -451,7 +451,7 @@ impl<'a> Replay<'a> {
                 Write::RollBack(..) => self.writing(&caller, stamp, None).erase_in_entry_again(&mut again.body),
                 _ => self.writing(&caller, stamp, None).erase_in_change_again(&mut again.body, first),
             }
-            super::veil::show_digest_again(&mut again.body, has_other_key);
+            super::conceal::show_digest_again(&mut again.body, has_other_key);
             return Some(if is_same || is_unsure { (first, again) } else { mismatch });
         }
         let completed = request.consul.map(|_| Op::Write(write.clone()));

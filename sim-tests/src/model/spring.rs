@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman_core::base::{GroupId, LogId};
 use serde_json::{Map, Value};
 
+use super::conceal::Known;
 use super::environments::is_secret;
 use super::erasure::Applied;
 use super::erasure::Erased;
@@ -15,7 +16,6 @@ use super::request::{Op, Read, Role, Source, Spring, is_within};
 use super::reviews::Policies;
 use super::spring_sources::{AT, Layer, merged, property_sources};
 use super::state::{Cut, Id, revision, text};
-use super::veil::Known;
 use super::{Model, files};
 use crate::model::{Answered, Exchange, versions};
 
@@ -279,7 +279,7 @@ impl Model {
         let mut all: Vec<bool> =
             states.iter().map(|cut| is_secret(entry) || state.row(&id, cut).is_some_and(is_secret)).collect();
         let applied = Applied { least: shown.before(exchange.node, exchange.began).collect(), until: exchange.ended() };
-        match state.is_veiled(logs, entry, &applied) {
+        match state.is_concealed(logs, entry, &applied) {
             Known::No => {}
             Known::Maybe => all.push(true),
             Known::Yes => all.fill(true),

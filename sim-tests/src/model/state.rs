@@ -12,7 +12,7 @@ use super::environments::stored_bytes;
 use super::logs::Logs;
 use super::pattern::any;
 use super::request::{Name, is_within};
-use super::reviews::Heirs;
+use super::reviews::Descendants;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Id {
@@ -84,7 +84,7 @@ pub struct State {
     /// The numbers of all changes, sorted by time, group and index.
     pub by_time: Vec<usize>,
     /// What the policies of its descendants ask of each namespace.
-    pub heirs: BTreeMap<String, Heirs>,
+    pub descendants: BTreeMap<String, Descendants>,
     /// The makers of the API keys that have been created or rotated from format level 7 on, by their names.
     pub makers: BTreeMap<String, Vec<Value>>,
     /// Whether writes get the label of joined names, which they do from format level 5 on.

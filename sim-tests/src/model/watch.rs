@@ -101,7 +101,7 @@ impl<'a> Reading<'a> {
                 let [previous, entry] = [(before, "previous"), (after, "entry")].map(|(entry, member)| {
                     let is_hidden =
                         || own.is_none_or(|event| event[member].is_null() || event[member]["secret"] == true);
-                    let entry = self.unless_erased(self.veiled_since(entry?, Some(at), is_hidden));
+                    let entry = self.unless_erased(self.concealed_since(entry?, Some(at), is_hidden));
                     self.seen(&entry, &of).map(Cow::into_owned)
                 });
                 if after.is_some() && entry.is_none() {
@@ -146,14 +146,14 @@ impl<'a> Reading<'a> {
         let parts = state.lineage(logs, group, begin, end).into_iter();
         for changes in parts.flat_map(|part| part.chunk_by(|one, other| one.stamp.at == other.stamp.at)) {
             let at = changes[0].stamp.at;
-            if let Some(heir) = only.filter(|_| self.request.is_effective) {
+            if let Some(descendant) = only.filter(|_| self.request.is_effective) {
                 let cuts = [at.index.0 - 1, at.index.0].map(|index| logs.cut(group, index));
-                let sources = cuts.each_ref().map(|cut| state.sources(heir, cut));
+                let sources = cuts.each_ref().map(|cut| state.sources(descendant, cut));
                 if sources.iter().any(|sources| sources.len() > 1) {
                     let every = sources.concat();
                     for key in state.winners(&every, &cuts[1]).into_keys().filter(|key| key.starts_with(prefix)) {
                         let [before, after] = [0, 1].map(|n| state.winner(&sources[n], key, &cuts[n]));
-                        let name = (heir.to_owned(), key.to_owned());
+                        let name = (descendant.to_owned(), key.to_owned());
                         all.extend((before != after).then_some(Watched { at, name, before, after }));
                     }
                     continue;

@@ -64,7 +64,7 @@ impl Writing<'_> {
         if !matches!(write, Write::Step(..)) {
             self.obeys_quotas(first)?;
         }
-        self.tell_reviewed_heirs(first, write);
+        self.tell_reviewed_descendants(first, write);
         Ok(expected)
     }
 

@@ -147,16 +147,16 @@ async fn of_times(stage: &Stage) -> Checked {
 
 /// The longest names are a large part of these items.
 async fn of_pages(stage: &Stage) -> Checked {
-    let (heir, value) = (vec!["h".repeat(64); 8].join("%2F"), "v".repeat(8_000));
+    let (descendant, value) = (vec!["h".repeat(64); 8].join("%2F"), "v".repeat(8_000));
     let mut ops = sets("pages", 0..500, &value);
     (0..500).for_each(|n| ops[n]["set"]["key"] = format!("{n:0512}").into());
     let before = stage.ok(1, parents("pages", None)).await?.version.ok_or("no version")?;
     stage.ok(1, txn(ops)).await?;
-    let after = stage.ok(1, parents(&heir, ["pages".to_owned()])).await?.version.ok_or("no version")?;
+    let after = stage.ok(1, parents(&descendant, ["pages".to_owned()])).await?.version.ok_or("no version")?;
     for path in [
-        format!("config/{heir}?effective=true"),
+        format!("config/{descendant}?effective=true"),
         format!("diff/pages?from={after}&to={before}"),
-        format!("diff/none?against={heir}&effective=true"),
+        format!("diff/none?against={descendant}&effective=true"),
     ] {
         let told = stage.ok(1, Plain::get(format!("/api/v1/{path}&limit=1000"))).await?;
         check_page_size(told.items()).map_err(|what| format!("{path:.40}: {what}"))?;

@@ -119,14 +119,14 @@ fn row(instance: &Instance) -> Vec<Cell> {
     };
     let failing = instance.fails_requests.then(|| "nearly all requests fail".to_owned());
     let restart = restart_keys([instance]).map(|keys| format!("needs a restart: {keys}"));
-    let trouble = Vec::from_iter(failing.into_iter().chain(restart));
-    let trouble = (!trouble.is_empty()).then(|| trouble.join("; "));
+    let alarm = Vec::from_iter(failing.into_iter().chain(restart));
+    let alarm = (!alarm.is_empty()).then(|| alarm.join("; "));
     let canary = rollout.as_ref().filter(|_| processes > 0).map(|rollout| format!("canary of the rollout {rollout}"));
     let crash = instance.crashed.then(|| match &rollout {
         Some(rollout) => format!("crashed on the values of the rollout {rollout}: see its log"),
         None => "crashed: see its log".to_owned(),
     });
-    let detail = rejection(instance).or(crash).or(trouble).or(canary);
+    let detail = rejection(instance).or(crash).or(alarm).or(canary);
     let first = [name, principal, processes.to_string(), labels, revision.unwrap_or_default()].map(plain);
     first.into_iter().chain([(status.as_str().to_owned(), tone), plain(detail.unwrap_or_default())]).collect()
 }

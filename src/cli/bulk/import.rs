@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use confman_client::plans::{Event, Review};
 use confman_core::wire::{PlanNote, TxnOutcome};
 use confman_plans::formats::{Remedy, Source};
-use confman_plans::plan::{File, FileOptions, Notes, Pace, Plan, Step, Wish, kind};
+use confman_plans::plan::{File, FileOptions, Goal, Notes, Pace, Plan, Step, kind};
 use serde_json::{Value, json};
 
 use super::formats::advice_for;
@@ -115,11 +115,11 @@ pub(crate) fn import(arguments: &Import) -> Result<(), Failure> {
     let imported = connection.run_linearizable(async |client| {
         let is_partial = file.parsed.is_partial;
         let round_trip = round_trip::of_file(&file.parsed, arguments);
-        let mut plan = plan::make(&client, Wish::Files(vec![file]), Pace::Stream).await?;
+        let mut plan = plan::make(&client, Goal::Files(vec![file]), Pace::Stream).await?;
         refusal = None;
         check(&plan.notes, is_partial, arguments)?;
         if let Some(file) = with_chosen_secrets(&plan, arguments)? {
-            plan = plan::make(&client, Wish::Files(vec![file]), Pace::Stream).await?;
+            plan = plan::make(&client, Goal::Files(vec![file]), Pace::Stream).await?;
             check(&plan.notes, is_partial, arguments)?;
         }
         tell(&plan, arguments);
@@ -134,7 +134,7 @@ pub(crate) fn import(arguments: &Import) -> Result<(), Failure> {
         consent?;
         if *dry_run {
             let how = if review.propose.is_some() { Review::Always } else { Review::Never };
-            write::rehearse(&writer, &plan, how, true, None).await?;
+            write::dry_run(&writer, &plan, how, true, None).await?;
             output::note(&format!("dry run: {}", summary(plan.steps.len(), &plan)));
         } else if let Some(reason) = review.propose.as_ref().filter(|_| !plan.is_empty()) {
             let txn = plan.transaction(&Vec::from_iter(0..plan.steps.len()));

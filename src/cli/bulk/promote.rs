@@ -1,7 +1,7 @@
 //! `confman promote`: copies the entries of one environment to the next.
 
 use confman_core::wire::PlanPromotion;
-use confman_plans::plan::{Pace, Wish, kind};
+use confman_plans::plan::{Goal, Pace, kind};
 
 use super::plan::{self, PlanOptions};
 use crate::connection::ConnectionOptions;
@@ -51,7 +51,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
     let promotion = PlanPromotion { from: from.clone(), keys: keys.clone(), secrets: keys.clone(), prune: *prune };
     connection.run_linearizable(async |client| {
-        let plan = plan::make(&client, Wish::Promotion(to.clone(), promotion), Pace::Atomic).await;
+        let plan = plan::make(&client, Goal::Promotion(to.clone(), promotion), Pace::Atomic).await;
         let plan = below::note_if_missing(&client, from, plan).await?;
         if plan.is_empty() {
             below::note(&client, from).await;

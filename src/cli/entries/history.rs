@@ -6,7 +6,7 @@ use confman_client::{Client, Deleted, Error, RolledBack, Written};
 use confman_core::wire::{
     DiffItem, Entry, HistoryItem, NewValue, PlanRollback, Restore, Slug, TxnOp, TxnRequest, ValueType,
 };
-use confman_plans::plan::{Pace, Wish, kind};
+use confman_plans::plan::{Goal, Pace, kind};
 
 use super::warnings::Warnings;
 use super::{details, for_output, inheriting, masked, not_found, print_deleted};
@@ -256,7 +256,7 @@ fn rollback_all(arguments: &Rollback, to: &str) -> Result<(), Failure> {
         }
         let rollback =
             PlanRollback { to: to.to_owned(), keys: Vec::new(), keep_secrets: *keep_secrets, by_revision: false };
-        let plan = plan::make(&client, Wish::Rollback(namespace.clone(), rollback), Pace::Atomic).await;
+        let plan = plan::make(&client, Goal::Rollback(namespace.clone(), rollback), Pace::Atomic).await;
         let plan = below::note_if_missing(&client, namespace, plan).await?;
         if plan.is_empty() {
             below::note(&client, namespace).await;

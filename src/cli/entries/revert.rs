@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use confman_client::{ChangeAction, Client};
 use confman_core::base::LogId;
 use confman_core::wire::{AuditEvent, ChangeRequest, ChangeState, PlanNote};
-use confman_plans::plan::{Pace, Plan, Revert, Wish, kind};
+use confman_plans::plan::{Goal, Pace, Plan, Revert, kind};
 
 use crate::bulk::plan::notes::{self, Files};
 use crate::bulk::plan::{self, Made, PlanOptions};
@@ -75,14 +75,14 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     };
     let names = Vec::from_iter(revert.revisions.iter().map(LogId::to_string)).join(", ");
     connection.run_linearizable(async |client| {
-        let mut plan = plan::make(&client, Wish::Revert(revert.clone()), Pace::Atomic).await?;
+        let mut plan = plan::make(&client, Goal::Revert(revert.clone()), Pace::Atomic).await?;
         for event in &plan.notes.reverted {
             let author = author(&client, event).await;
             output::note(&format!("revision {} is by {author}, at {}", event.revision, event.timestamp));
         }
         refuse_problems(&plan)?;
         if wants_secrets(&plan, options) {
-            plan = plan::make(&client, Wish::Revert(Revert { includes_secrets: true, ..revert }), Pace::Atomic).await?;
+            plan = plan::make(&client, Goal::Revert(Revert { includes_secrets: true, ..revert }), Pace::Atomic).await?;
             refuse_problems(&plan)?;
         }
         tell_what_is_left_out(&plan, &names);

@@ -6,7 +6,7 @@ pub(super) mod quota;
 use clap::Subcommand;
 use confman_client::{Client, Deleted, Error, Written};
 use confman_core::wire::{Namespace, NamespaceSettings, Slug};
-use confman_plans::plan::{Pace, Unplanned, Wish};
+use confman_plans::plan::{Goal, Pace, Unplanned};
 use serde_json::json;
 
 use crate::Failure;
@@ -168,7 +168,7 @@ async fn check_parents(
     parents: &[String],
     options: &WarningOptions,
 ) -> Result<bool, Failure> {
-    match confman_plans::plan::make(client, Wish::Parents(namespace.to_owned(), parents.to_vec()), Pace::Atomic).await {
+    match confman_plans::plan::make(client, Goal::Parents(namespace.to_owned(), parents.to_vec()), Pace::Atomic).await {
         Ok(plan) if plan.notes.problems.is_empty() => {
             options.check(&plan.notes.warnings)?;
             Ok(!plan.effects_of_parents(namespace).is_empty())
@@ -197,8 +197,8 @@ async fn empty(
         }
         _ => None,
     };
-    let wish = if needs_review.is_some() || options.1.propose.is_some() { Wish::Emptiness } else { Wish::Removal };
-    let plan = plan::make(client, wish(namespace.to_owned()), Pace::Atomic).await?;
+    let goal = if needs_review.is_some() || options.1.propose.is_some() { Goal::Emptiness } else { Goal::Removal };
+    let plan = plan::make(client, goal(namespace.to_owned()), Pace::Atomic).await?;
     if let Some(error) = needs_review.filter(|_| plan.is_empty()) {
         return Err(needs_override(error));
     }

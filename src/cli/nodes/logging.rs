@@ -6,7 +6,7 @@ use std::time::Duration;
 use confman_core::base::AlarmName;
 use confman_core::config::LOG_DEFAULT;
 use confman_real::output::{OutputHealth, STDERR};
-use confman_server::node::{Journal, Metrics, Trouble};
+use confman_server::node::{Journal, LocalAlarm, Metrics};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Registry, fmt, reload};
@@ -74,10 +74,10 @@ pub(super) fn register(metrics: &Metrics) {
         let help = "Log lines that were dropped, because standard error was blocked or could not be written.";
         report.counter("confman_log_lines_dropped", help, STDERR.health().dropped as f64)
     });
-    metrics.register_check(|| trouble(&STDERR.health()));
+    metrics.register_check(|| alarm(&STDERR.health()));
 }
 
-fn trouble(health: &OutputHealth) -> Option<Trouble> {
+fn alarm(health: &OutputHealth) -> Option<LocalAlarm> {
     let cause = match health.last_drop.filter(|(ago, _)| *ago < WARN_AFTER_DROP) {
         _ if health.blocked_for >= BLOCKED_MAX => "is blocked".to_owned(),
         Some((_, Some(error))) => format!("cannot be written ({error})"),
@@ -89,7 +89,7 @@ fn trouble(health: &OutputHealth) -> Option<Trouble> {
          so far. Repair what takes its log: journald, the log driver, or the disk of the log file",
         health.dropped
     );
-    Some(Trouble::new(AlarmName::LogDropped, detail))
+    Some(LocalAlarm::new(AlarmName::LogDropped, detail))
 }
 
 pub(super) fn filter(log: &str) -> Result<EnvFilter, Failure> {

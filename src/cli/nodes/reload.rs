@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use confman_core::base::AlarmName;
 use confman_core::config::Loaded;
 use confman_real::{Detached, PortTls, STUCK_AFTER};
-use confman_server::node::{MasterKeys, Metrics, Node, Trouble};
+use confman_server::node::{LocalAlarm, MasterKeys, Metrics, Node};
 use futures_util::future::{Either, select};
 use tokio::time::timeout;
 
@@ -43,7 +43,7 @@ impl<'a> Reloader<'a> {
             let own = failure.lock().expect("no holder of this lock can panic").clone();
             let causes = Vec::from_iter(own.into_iter().chain(ports.iter().filter_map(PortTls::file_error))).join("; ");
             let detail = || format!("cannot use a file: {causes}. Repair it before a restart, and send SIGHUP");
-            (!causes.is_empty()).then(|| Trouble::new(AlarmName::KeyFile, detail()))
+            (!causes.is_empty()).then(|| LocalAlarm::new(AlarmName::KeyFile, detail()))
         });
     }
 

@@ -10,7 +10,7 @@ use confman_core::base::limits::THREAD_STACK_BYTES;
 use confman_core::config::{IssuerConfig, Loaded, NodeConfig, TlsConfig, Unencrypted};
 use confman_core::host::{BoxFuture, Host, Transport};
 use confman_real::{Finding, OpenError, PeerTls, Port, PortTls, RealHost, TlsError, TlsOptions};
-use confman_server::node::{Metrics, Node, StartError, Startup, Trouble};
+use confman_server::node::{LocalAlarm, Metrics, Node, StartError, Startup};
 use futures_util::future::{self, Either};
 use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Handle};
@@ -127,7 +127,7 @@ impl Tls {
         metrics.register_check(move || {
             let Finding { what, .. } = port.check(Some(&host)).into_iter().find(|finding| finding.is_certain)?;
             let detail = format!("has a certificate that clients refuse: {what}. Replace it, or correct the clock");
-            Some(Trouble::new(AlarmName::PortDead, detail))
+            Some(LocalAlarm::new(AlarmName::PortDead, detail))
         });
     }
 

@@ -83,7 +83,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let mut listing = Listing::new(options.format()?, &["TIME", "ACTION", "NAMESPACE", "KEY", "ACTOR", "REVISION"]);
     options.run(async |client| {
         let pages = match namespace.as_deref() {
-            Some(heir) if *effective => client.effective_audit(heir),
+            Some(descendant) if *effective => client.effective_audit(descendant),
             namespace => client.audit(namespace),
         };
         listing.show_names("ACTOR", &client);

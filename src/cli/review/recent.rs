@@ -52,7 +52,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let (list, elsewhere) = arguments.options.run(async |client| {
         let list = read(&client, arguments, format).await?;
         let elsewhere = match &arguments.namespace {
-            Some(top) if format == Format::Text => problems_of_heirs(&client, top).await.unwrap_or_default(),
+            Some(top) if format == Format::Text => problems_of_descendants(&client, top).await.unwrap_or_default(),
             _ => Vec::new(),
         };
         Ok((list, elsewhere))
@@ -65,29 +65,30 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 }
 
 /// The problems of instances that inherit from a namespace, and are not in it or below it.
-async fn problems_of_heirs(client: &Client, top: &str) -> Result<Vec<RecentProblem>, Error> {
+async fn problems_of_descendants(client: &Client, top: &str) -> Result<Vec<RecentProblem>, Error> {
     let relatives = client.across_groups(client.relatives(&[top.to_owned()])).await?.unwrap_or_default();
-    let mut heirs = BTreeSet::from([top]);
+    let mut descendants = BTreeSet::from([top]);
     loop {
-        let known = heirs.len();
+        let known = descendants.len();
         for namespace in &relatives {
-            if namespace.parents.iter().any(|parent| heirs.contains(parent.as_str())) {
-                heirs.insert(&namespace.path);
+            if namespace.parents.iter().any(|parent| descendants.contains(parent.as_str())) {
+                descendants.insert(&namespace.path);
             }
         }
-        if heirs.len() == known {
+        if descendants.len() == known {
             break;
         }
     }
-    heirs.retain(|heir| *heir != top && !heir.starts_with(&format!("{top}/")));
-    if heirs.is_empty() {
+    descendants.retain(|descendant| *descendant != top && !descendant.starts_with(&format!("{top}/")));
+    if descendants.is_empty() {
         return Ok(Vec::new());
     }
     let mut all = client.recent(&RecentRequest { limit: Some(1), ..RecentRequest::default() }).await?;
     add_names(client, &mut all).await;
     let mut problems = all.problems;
-    let is_of_heir = |it: &RecentProblem| it.others.iter().chain([&it.namespace]).any(|it| heirs.contains(it.as_str()));
-    problems.retain(|problem| problem.change.is_none() && is_of_heir(problem));
+    let is_of_descendant =
+        |it: &RecentProblem| it.others.iter().chain([&it.namespace]).any(|it| descendants.contains(it.as_str()));
+    problems.retain(|problem| problem.change.is_none() && is_of_descendant(problem));
     Ok(problems)
 }
 
@@ -132,7 +133,7 @@ async fn add_names(client: &Client, list: &mut RecentList) {
     names::add(client, authors.collect()).await;
 }
 
-fn text(list: &RecentList, of_heirs: &[RecentProblem], arguments: &Arguments) -> String {
+fn text(list: &RecentList, of_descendants: &[RecentProblem], arguments: &Arguments) -> String {
     let screen = Screen::stdout();
     let mut lines = Vec::new();
     if !list.missing.is_empty() {
@@ -145,9 +146,9 @@ fn text(list: &RecentList, of_heirs: &[RecentProblem], arguments: &Arguments) ->
         lines.extend(problem_lines(&list.problems).iter().map(|line| one_line(line)));
         lines.push(String::new());
     }
-    if !of_heirs.is_empty() {
+    if !of_descendants.is_empty() {
         lines.push(screen.paint("Wrong now where it is inherited:", Tone::Bad));
-        lines.extend(problem_lines(of_heirs).iter().map(|line| one_line(line)));
+        lines.extend(problem_lines(of_descendants).iter().map(|line| one_line(line)));
         lines.push(String::new());
     }
     if list.items.is_empty() {

@@ -218,7 +218,7 @@ impl Reporter {
     }
 
     pub(super) fn name(&self, InstanceName { name, labels, .. }: InstanceName) -> Result<(), Error> {
-        let random: u64 = self.0.client.inner.rng.lock().expect("no holder of this lock can panic").random();
+        let random: u64 = self.0.client.inner.rng.lock().random();
         let process = format!("{random:016x}");
         let own =
             InstanceReport { name: name.unwrap_or(process.clone()), process, labels, ..InstanceReport::default() };

@@ -1,7 +1,7 @@
 //! Writes a plan, one request after the other.
 //!
 //! Each transaction is applied completely or not at all, and the client repeats it until a node reports the outcome. So
-//! an execution that stops knows how far it got, and a new plan of the same wish has the rest.
+//! an execution that stops knows how far it got, and a new plan of the same goal has the rest.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

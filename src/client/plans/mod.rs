@@ -1,18 +1,18 @@
-//! Makes, rehearses and executes [plans](confman_plans::plan). Not a stable interface.
+//! Makes, checks and executes [plans](confman_plans::plan). Not a stable interface.
 //!
 //! | file | contents |
 //! |---|---|
 //! | here | the client as the source of a plan, and the requests of its writes |
 //! | `check.rs` | the warnings of a single write |
 //! | `reach.rs` | the warnings of a plan that only a node can find |
-//! | `rehearsal.rs` | dry runs, which decide what is written and what is proposed |
+//! | `dry_runs.rs` | dry runs, which decide what is written and what is proposed |
 //! | `execution.rs` | the writes, one after the other |
 
 #[cfg(feature = "program")]
 mod check;
+mod dry_runs;
 mod execution;
 mod reach;
-mod rehearsal;
 
 use std::pin::pin;
 use std::time::Duration;
@@ -26,8 +26,8 @@ use confman_plans::plan::{Events, Listed, Source};
 use futures_util::future::{Either, select};
 use http::Method;
 
+pub use self::dry_runs::{DryRuns, Review};
 pub use self::execution::{Event, Execution};
-pub use self::rehearsal::{Rehearsal, Review};
 use super::call::Call;
 use super::operations::{json, parse};
 use super::{Client, Error, Pages, path};

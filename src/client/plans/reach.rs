@@ -35,7 +35,7 @@ impl Client {
         for part in deletes.chunks(TXN_OPS_MAX) {
             warnings.extend(self.warnings_for(&check_call(part)).await?);
         }
-        warnings.retain(|warning| warning.kind == kind::UNREADABLE_HEIRS);
+        warnings.retain(|warning| warning.kind == kind::UNREADABLE_DESCENDANTS);
         Ok(warnings)
     }
 

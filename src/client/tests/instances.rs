@@ -37,7 +37,7 @@ impl Nodes {
         let host =
             ClientHost { transport: Arc::new(self.clone()), clock: host.clock.clone(), entropy: host.entropy.clone() };
         let client = Client::new(ClientConfig::new(addresses.iter().copied()).unwrap(), host);
-        *client.inner.rng.lock().unwrap() = rand::SeedableRng::seed_from_u64(seed);
+        *client.inner.rng.lock() = rand::SeedableRng::seed_from_u64(seed);
         client
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use confman_core::base::{GroupId, HeardTime, Level, Monotonic, NodeId};
 use confman_core::config::Secret;
-use confman_core::host::{Host, Rng, TaskHandle};
+use confman_core::host::{Host, Rng, SharedRng, TaskHandle};
 use confman_core::metrics::{Durations, Metrics};
 use rand::Rng as _;
 
@@ -24,7 +24,7 @@ use super::{
 #[derive(Clone)]
 pub struct PeerHandle(Arc<Registry>);
 
-/// The state that all links share.
+/// The state that all links share. Each lock covers one look-up, which a frame could not afford as a message.
 pub(super) struct Context {
     pub host: Host,
     pub identity: Identity,
@@ -40,7 +40,7 @@ pub(super) struct Context {
     /// The number of handshakes with each node, and the protocol version of the last one.
     handshakes: Mutex<BTreeMap<NodeId, (u64, Level)>>,
     round_trips: Arc<RoundTrips>,
-    rng: Mutex<Rng>,
+    rng: SharedRng,
 }
 
 /// How long heartbeats take, by the node that answers them. Only a leader sends heartbeats.
@@ -52,7 +52,7 @@ impl Context {
     }
 
     pub fn with_rng<T>(&self, draw: impl FnOnce(&mut Rng) -> T) -> T {
-        draw(&mut self.rng.lock().unwrap_or_else(PoisonError::into_inner))
+        draw(&mut self.rng.lock())
     }
 
     /// The credentials for the next handshake.
@@ -92,7 +92,8 @@ impl Context {
     }
 }
 
-/// The outgoing links. Their tasks have the context but not the registry, so it is dropped with the last handle.
+/// The outgoing links. Their tasks have the context but not the registry, so it is dropped with the last handle. Each
+/// call looks its link up, under a lock.
 struct Registry {
     context: Arc<Context>,
     links: Mutex<BTreeMap<(NodeId, Lane), Arc<Outgoing>>>,
@@ -131,7 +132,7 @@ impl PeerHandle {
             links: Mutex::default(),
             handshakes: Mutex::default(),
             round_trips: Arc::default(),
-            rng: Mutex::new(host.entropy.fork("peer")),
+            rng: SharedRng::new(host.entropy.fork("peer")),
         });
         let accepting = Some(host.spawn("peer-accept", incoming::accept(context.clone())));
         PeerHandle(Arc::new(Registry { context, links: Mutex::default(), accepting }))

@@ -30,7 +30,7 @@ limits! {
 }
 
 /// The incoming links after their handshake, one for each peer and lane. If a peer opens a new link, it has abandoned
-/// the previous one, and this node may not know it.
+/// the previous one, and this node may not know it. Each link has a task, so the table has a lock.
 #[derive(Default)]
 pub(super) struct Sessions(Mutex<SessionTable>);
 

@@ -12,7 +12,8 @@ limits! {
 /// The load that an incoming link causes on this node.
 ///
 /// Forwarded writes wait for a quorum and accumulate if there is none. They are counted separately, so that votes are
-/// always admitted and can restore the quorum.
+/// always admitted and can restore the quorum. A request leaves the count when it is dropped, which cannot wait for a
+/// message.
 #[derive(Clone, Default)]
 pub(super) struct Load(Arc<Mutex<[Class; 2]>>);
 

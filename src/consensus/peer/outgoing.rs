@@ -71,7 +71,7 @@ impl Outgoing {
             work,
             dead,
             backoff: Backoff::default(),
-            trouble: None,
+            alarm: None,
         };
         context.host.spawn("peer-link", actor.run());
         let heartbeats = (lane == Lane::Control).then(|| context.round_trips(to.node));
@@ -149,7 +149,7 @@ struct Actor {
     dead: mpsc::Receiver<()>,
     backoff: Backoff,
     /// The last logged problem with connecting to the peer. `None` while it is connected.
-    trouble: Option<String>,
+    alarm: Option<String>,
 }
 
 impl Actor {
@@ -190,12 +190,12 @@ impl Actor {
 
     fn back_off(&mut self, error: PeerError, from: Monotonic) {
         let what = error.to_string();
-        if self.trouble.as_ref() != Some(&what) {
+        if self.alarm.as_ref() != Some(&what) {
             // Refusals are logged separately.
             if !matches!(error, PeerError::Refused(_)) {
                 tracing::warn!(peer = %self.to.node, address = %self.to.address, lane = ?self.lane, "{what}");
             }
-            self.trouble = Some(what);
+            self.alarm = Some(what);
         }
         let pause = self.context.with_rng(|rng| self.backoff.pause_after_failure(rng));
         self.calls.fail_until(from.after(pause), error);
@@ -223,7 +223,7 @@ impl Actor {
         self.calls.link_opened(host.clock.now());
         self.context.refusals.clear(*node, Caller::Us);
         tracing::info!(peer = %node, %address, lane = ?self.lane, "connected to a peer");
-        self.trouble = None;
+        self.alarm = None;
         Ok(link)
     }
 

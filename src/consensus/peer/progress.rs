@@ -31,7 +31,7 @@ pub(super) fn is_notice(response: &Frame) -> bool {
 /// Receives the frames of a link, and reports the progress of slow ones.
 pub(super) struct Receiver {
     link: Box<dyn LinkReceiver>,
-    /// When the current frame began to arrive, or was last reported.
+    /// When the current frame began to arrive, or was last reported. The reader of the socket sets it, hence the lock.
     since: Arc<Mutex<Option<Monotonic>>>,
 }
 

@@ -20,6 +20,7 @@ limits! {
     UNSTABLE_WITHIN: Duration = Duration::from_secs(60);
 }
 
+/// The tasks of all links record here, and checks read it, so it has a lock.
 #[derive(Default)]
 pub(super) struct Qualities(Mutex<BTreeMap<NodeId, Quality>>);
 

@@ -35,7 +35,7 @@ pub struct PeerRefusal {
     pub at: Monotonic,
 }
 
-/// The last refusal for each peer and direction.
+/// The last refusal for each peer and direction. The tasks of all links record here, so it has a lock.
 #[derive(Default)]
 pub(super) struct LastRefusals(Mutex<BTreeMap<(NodeId, Caller), Recorded>>);
 

@@ -18,7 +18,7 @@ limits! {
     WAIT_MAX: Duration = Duration::from_secs(15);
 }
 
-/// Whether this node takes no part in new elections.
+/// Whether this node takes no part in new elections. openraft's own tasks read it, so it has a lock.
 #[derive(Default)]
 pub(super) struct Abstention(Mutex<State>);
 

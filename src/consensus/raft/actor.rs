@@ -295,6 +295,7 @@ pub(super) struct Actor<R: AsyncRuntime> {
     pub(super) host: Host,
     pub(super) raft: openraft::Raft<Types<R>, StateMachine<R>>,
     pub(super) status: watch::Receiver<RaftStatus>,
+    /// The publisher and a change of the members use it too, hence the lock.
     pub(super) stamper: Arc<Mutex<stamp::Stamper>>,
     pub(super) apply: ApplyHandle,
     pub(super) node: NodeId,

@@ -21,7 +21,7 @@ use super::network::Network;
 use super::ping::{Pong, declines, large_frames_pass, ping};
 use super::state_machine::StateMachine;
 use super::succession::{
-    Attempts, CommitFault, Follower, HOLD_BACK, Handicap, Handicaps, is_fit, only_votes, successor,
+    Attempts, CommitFault, Follower, HOLD_BACK, Impairment, Impairments, is_fit, only_votes, successor,
 };
 use super::types::{Types, Vote};
 use super::{RaftRole, RaftStatus};
@@ -36,12 +36,13 @@ limits! {
     SLOW_FACTOR: u32 = 4;
     /// In the longest election timeouts: the lease, a timeout, and the extra wait of a candidate with a shorter log.
     SILENT_FOR: u32 = 5;
-    /// A report of handicaps is valid for this time, and so is the alarm that follows from it.
+    /// A report of impairments is valid for this time, and so is the alarm that follows from it.
     REPORT_AGE_MAX: Duration = Duration::from_secs(3);
     CHECK_INTERVAL: Duration = Duration::from_millis(200);
 }
 
-/// The time until which the leader with this vote sends no heartbeats, entries or snapshots.
+/// The time until which the leader with this vote sends no heartbeats, entries or snapshots. openraft's own tasks read
+/// it, so it has a lock.
 #[derive(Default)]
 pub(super) struct Silence(Mutex<Option<(Vote, Monotonic)>>);
 
@@ -61,7 +62,8 @@ impl Silence {
     }
 }
 
-/// What the tasks of a replica share about the changes of its leader.
+/// What the tasks of a replica share about the changes of its leader. Checks read it and must not wait, so it has a
+/// lock.
 #[derive(Default)]
 pub(super) struct Succession(Mutex<SuccessionState>);
 
@@ -69,9 +71,9 @@ pub(super) struct Succession(Mutex<SuccessionState>);
 pub(super) struct SuccessionState {
     pub attempts: Attempts,
     /// The last report, with its time.
-    pub handicaps: Option<(Monotonic, Handicaps)>,
-    /// The end of the alarm, the handicap of this leader, and the voter that would do better.
-    pub postponed: Option<(Monotonic, Handicap, NodeId)>,
+    pub impairments: Option<(Monotonic, Impairments)>,
+    /// The end of the alarm, the impairment of this leader, and the voter that would do better.
+    pub postponed: Option<(Monotonic, Impairment, NodeId)>,
 }
 
 impl Succession {
@@ -172,7 +174,7 @@ impl<R: AsyncRuntime> GiveWay<R> {
                 if self.has_complaint.swap(false, Ordering::Relaxed) {
                     progress.loses_large_frames = !self.passes_large_frames(&before).await;
                 } else {
-                    self.hand_over_if_handicapped(&before, &mut progress).await;
+                    self.hand_over_if_impaired(&before, &mut progress).await;
                 }
                 continue;
             };
@@ -218,10 +220,10 @@ impl<R: AsyncRuntime> GiveWay<R> {
     }
 
     /// Hands over to the best voter that shows no sign of being unable to commit.
-    async fn hand_over_if_handicapped(&self, before: &RaftMetrics<Types<R>>, progress: &mut Progress) {
+    async fn hand_over_if_impaired(&self, before: &RaftMetrics<Types<R>>, progress: &mut Progress) {
         let Network { host, peers, succession, .. } = &*self.network;
-        let Some((reported, handicaps)) = succession.lock().handicaps.take() else { return };
-        let better = handicaps.better();
+        let Some((reported, impairments)) = succession.lock().impairments.take() else { return };
+        let better = impairments.better();
         if better.is_empty() || self.now().since(reported) > REPORT_AGE_MAX.get() || self.status.borrow().joint {
             return;
         }
@@ -237,17 +239,17 @@ impl<R: AsyncRuntime> GiveWay<R> {
             if !follower.declines && !succession.lock().attempts.is_barred(to, self.now()) {
                 succession.lock().attempts.bar(to, self.now());
                 // Without descriptors, this node cannot open the link for that test.
-                let can_test = handicaps.own != Handicap::NoDescriptors;
+                let can_test = impairments.own != Impairment::NoDescriptors;
                 let passes = !can_test || large_frames_pass(host, peers, &target).await;
                 if passes && self.metrics(before.vote).is_some() {
-                    tracing::warn!(to = to.0, "this node {}: handing the leadership over", handicaps.own);
+                    tracing::warn!(to = to.0, "this node {}: handing the leadership over", impairments.own);
                     succession.lock().postponed = None;
                     return self.transfer(before.vote, to).await;
                 }
             }
             postponed.get_or_insert(to);
         }
-        succession.lock().postponed = postponed.map(|to| (self.now().after(REPORT_AGE_MAX.get()), handicaps.own, to));
+        succession.lock().postponed = postponed.map(|to| (self.now().after(REPORT_AGE_MAX.get()), impairments.own, to));
     }
 
     async fn transfer(&self, vote: Vote, to: NodeId) {

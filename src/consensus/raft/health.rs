@@ -96,7 +96,7 @@ impl StoreTimer {
     }
 }
 
-/// The members that have reported a slow disk to this leader.
+/// The members that have reported a slow disk to this leader. openraft's own tasks read it, so it has a lock.
 #[derive(Default)]
 pub(super) struct SlowDisks(Mutex<BTreeMap<NodeId, Duration>>);
 

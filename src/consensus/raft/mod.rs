@@ -99,7 +99,7 @@ pub use start::{GroupStorage, RaftSettings, start};
 pub use state_machine::apply_log;
 pub use status::{Member, RaftRole, RaftStatus, Standing};
 pub use stored::{MembershipContent, VoteContent, membership_of_one, read_membership, read_vote, vote_for_itself};
-pub use succession::{Candidate, Handicap, Handicaps};
+pub use succession::{Candidate, Impairment, Impairments};
 pub use timing::Timing;
 pub(crate) use type_config::type_config;
 pub(crate) use types::{EntryOf, LeaderId, PayloadOf, Reply};

@@ -1,4 +1,4 @@
-//! Pings tell a leader in trouble whether others would do better.
+//! Pings tell a leader with a fault whether others would do better.
 //!
 //! A ping is a probe with a body.
 

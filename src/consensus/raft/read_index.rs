@@ -282,6 +282,7 @@ impl Inbox {
 
 struct Actor<R: AsyncRuntime> {
     round: Arc<Round<R>>,
+    /// The inbox. Unlike a channel, it lets a read join the next round without a message of its own.
     queue: Arc<Mutex<Queue>>,
     round_is_running: bool,
     /// When it began, and the number of reads in it.

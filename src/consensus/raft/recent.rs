@@ -11,7 +11,7 @@ use super::types::RaftEntry;
 const ENTRY_BYTES: usize = 512;
 
 /// Keeps the entries that were appended last. Each of them is read soon: to apply it, and by a leader also to send it
-/// to each follower.
+/// to each follower. openraft's own tasks share this cache, so it has a lock.
 #[derive(Default)]
 pub(super) struct RecentEntries(Mutex<Entries>);
 

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use confman_core::base::Monotonic;
 use confman_core::base::limits::limits;
 use openraft::AsyncRuntime;
-use openraft::errors::NetworkError;
+use openraft::errors::{NetworkError, RPCError};
 
 use super::network::{CallResult, Client};
 use super::reserve::{REFUSAL, shortage_of};
@@ -24,7 +24,7 @@ struct Shortage {
     free_bytes: u64,
 }
 
-/// Whether a follower has refused the last large append for lack of space.
+/// Whether a follower has refused the last large append for lack of space. Appends overlap, so it has a lock.
 #[derive(Default)]
 pub(super) struct LastRefusal(Mutex<Option<Shortage>>);
 
@@ -44,8 +44,8 @@ pub(super) async fn append<R: AsyncRuntime>(client: &Client<R>, body: Bytes) -> 
         return Err(NetworkError::from_string(REFUSAL).into());
     }
     let response = client.append(body).await;
-    let is_refused = response.as_ref().is_err_and(|error| error.to_string().contains(REFUSAL));
-    let free_bytes = if is_refused { shortage().await } else { None };
+    // Any error of the follower may be a refusal, so it is asked for its space.
+    let free_bytes = if matches!(response, Err(RPCError::Network(_))) { shortage().await } else { None };
     *client.last_refusal.lock() = free_bytes.map(|free_bytes| Shortage { at: client.host.clock.now(), free_bytes });
     response
 }

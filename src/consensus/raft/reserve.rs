@@ -56,6 +56,7 @@ pub(super) struct Reserve {
     stop_bytes: u64,
     /// ...this much, for the writes until its leader has noticed.
     grace_bytes: u64,
+    /// Proposals and appends share it, and the lock covers no I/O.
     shortage: Mutex<Shortage>,
     /// What this leader has admitted since it has asked the voters.
     admitted_bytes: AtomicU64,

@@ -10,7 +10,8 @@ use std::sync::{Mutex, MutexGuard};
 
 use confman_core::base::{LogId, NodeId};
 
-/// The candidates that go before this node, each with the last term for which this node has granted its pre-vote.
+/// The candidates that go before this node, each with the last term for which this node has granted its pre-vote. Each
+/// request for a vote has its own task, so it has a lock.
 #[derive(Default)]
 pub(super) struct Rivals(Mutex<BTreeMap<NodeId, u64>>);
 

@@ -20,7 +20,7 @@ limits! {
     NAMED_FOR: Duration = Duration::from_secs(10);
 }
 
-/// What a leader knows about the logs of its followers.
+/// What a leader knows about the logs of its followers. openraft's own tasks update it, so it has a lock.
 #[derive(Default)]
 pub(super) struct Rollbacks(Mutex<BTreeMap<NodeId, Follower>>);
 

@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use confman_core::base::limits::{COMPUTE_HERE_BYTES, limits};
-use confman_core::base::{AlarmName, LogId, Pauses, RaisedTroubles, Trouble};
+use confman_core::base::{AlarmName, LocalAlarm, LogId, Pauses, RaisedAlarms};
 use confman_core::host::{BoxFuture, DiskWork, Host};
 use confman_storage::apply::DiskSpace;
 use confman_storage::log::{SnapshotFile, SnapshotMeta, SnapshotReceiver, Snapshots};
@@ -59,12 +59,13 @@ pub(super) struct Server<R: AsyncRuntime> {
     pub ageing: Arc<Ageing>,
     /// The leader sends entries without waiting for the responses, and openraft must get them in order.
     pub turns: Turns,
-    /// The snapshot that is being received. A snapshot with another log id or size replaces it.
+    /// The snapshot that is being received. A snapshot with another log id or size replaces it. The lock lets one chunk
+    /// be written at a time.
     pub incoming: Mutex<Option<Incoming>>,
     /// The snapshot of the last chunk, accepted or not.
     pub offered: watch::Sender<LogId>,
     pub failed_snapshots: Mutex<Pauses>,
-    pub troubles: RaisedTroubles,
+    pub alarms: RaisedAlarms,
     pub reserve: Arc<Reserve>,
 }
 
@@ -190,7 +191,7 @@ impl<R: AsyncRuntime> Server<R> {
         tracing::warn!(why, "cannot store the snapshot of the leader");
         let detail =
             format!("cannot store the snapshot of its leader: {why}. It keeps trying. Check its disk and its log");
-        let _alarm = self.troubles.raise(Trouble::new(AlarmName::SnapshotFailing, detail));
+        let _alarm = self.alarms.raise(LocalAlarm::new(AlarmName::SnapshotFailing, detail));
         self.host.sleep(pause).await;
     }
 

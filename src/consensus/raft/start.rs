@@ -148,7 +148,7 @@ pub async fn start<R: AsyncRuntime>(
         host.spawn("pings", clock_readings::run(host.clone(), peers.clone(), status.clone()));
     }
 
-    let troubles = storage.apply.raised_troubles();
+    let alarms = storage.apply.raised_alarms();
     let disk_space = DiskSpace::new(host.clone(), settings.storage.reserve_bytes).reporting_to(&storage.apply);
     let (inbox, messages) = mpsc::channel(RAFT_INBOX_MAX.get());
     // There is one change at a time.
@@ -198,7 +198,7 @@ pub async fn start<R: AsyncRuntime>(
         incoming: Default::default(),
         offered: Default::default(),
         failed_snapshots: Pauses::new(SNAPSHOT_RETRY_MIN.get(), SNAPSHOT_RETRY_MAX.get()).into(),
-        troubles,
+        alarms,
         reserve,
     });
     let (host, reads, config) = (host.clone().into(), reads.into(), config.into());

@@ -1,6 +1,6 @@
 //! Decides when a leader should go, and to whom. `give_way.rs` observes and acts.
 //!
-//! A leader goes if it cannot commit ([`CommitFault`]). One that commits goes only to a voter with a smaller [`Handicap`]
+//! A leader goes if it cannot commit ([`CommitFault`]). One that commits goes only to a voter with a smaller [`Impairment`]
 //! that can commit too. Each node remembers the attempts that have not helped, and waits longer before the next one.
 
 use std::collections::BTreeMap;
@@ -54,7 +54,7 @@ impl CommitFault {
 
 /// Why a leader that commits still fails some clients of all nodes. The worst one is the last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
-pub enum Handicap {
+pub enum Impairment {
     /// The leader verifies the tokens of the writes that followers redirect.
     #[error("cannot fetch the keys of an identity provider")]
     IssuerUnreachable,
@@ -71,25 +71,25 @@ pub enum Handicap {
 /// What a voter that serves its group reports about itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Candidate {
-    pub handicap: Option<Handicap>,
+    pub impairment: Option<Impairment>,
     /// The number of its alarms.
     pub alarms: usize,
 }
 
-/// The handicap of a leader, and the other voters.
+/// The impairment of a leader, and the other voters.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Handicaps {
-    pub own: Handicap,
+pub struct Impairments {
+    pub own: Impairment,
     pub candidates: BTreeMap<NodeId, Candidate>,
 }
 
-impl Handicaps {
-    /// The voters with a smaller handicap, the best one first.
+impl Impairments {
+    /// The voters with a smaller impairment, the best one first.
     pub(super) fn better(&self) -> Vec<NodeId> {
         let mut better = Vec::new();
-        for (&node, &Candidate { handicap, alarms }) in &self.candidates {
-            if handicap < Some(self.own) {
-                better.push((handicap, alarms, node));
+        for (&node, &Candidate { impairment, alarms }) in &self.candidates {
+            if impairment < Some(self.own) {
+                better.push((impairment, alarms, node));
             }
         }
         better.sort_unstable();
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_same_trouble_makes_a_leader_very_patient() {
+    fn only_the_same_alarm_makes_a_leader_very_patient() {
         let mut attempts = Attempts::default();
         (0..8).for_each(|round| attempts.gave_way(NodeId(1), CommitFault::NoCommit, at(round * 100)));
         let patience =
@@ -243,18 +243,18 @@ mod tests {
 
     #[test]
     fn the_healthiest_voter_succeeds() {
-        let candidate = |handicap, alarms| Candidate { handicap, alarms };
+        let candidate = |impairment, alarms| Candidate { impairment, alarms };
         let candidates = BTreeMap::from([
             (NodeId(2), candidate(None, 3)),
-            (NodeId(3), candidate(Some(Handicap::IssuerUnreachable), 1)),
+            (NodeId(3), candidate(Some(Impairment::IssuerUnreachable), 1)),
             (NodeId(4), candidate(None, 2)),
-            (NodeId(5), candidate(Some(Handicap::NoMasterKey), 1)),
+            (NodeId(5), candidate(Some(Impairment::NoMasterKey), 1)),
         ]);
         let better =
-            |own| Vec::from_iter(Handicaps { own, candidates: candidates.clone() }.better().iter().map(|it| it.0));
-        assert_eq!(better(Handicap::IssuerUnreachable), [4, 2]);
-        assert_eq!(better(Handicap::NoMasterKey), [4, 2, 3]);
-        assert_eq!(better(Handicap::NoClients), [4, 2, 3, 5]);
+            |own| Vec::from_iter(Impairments { own, candidates: candidates.clone() }.better().iter().map(|it| it.0));
+        assert_eq!(better(Impairment::IssuerUnreachable), [4, 2]);
+        assert_eq!(better(Impairment::NoMasterKey), [4, 2, 3]);
+        assert_eq!(better(Impairment::NoClients), [4, 2, 3, 5]);
 
         let follower =
             |pong, declines, matched| Follower { pong, declines, is_up_to_date: true, matched: Some(matched) };

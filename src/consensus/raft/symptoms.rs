@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use confman_core::base::{AlarmName, NodeId, Trouble};
+use confman_core::base::{AlarmName, LocalAlarm, NodeId};
 
-use super::{Handicaps, RaftHandle};
+use super::{Impairments, RaftHandle};
 
 /// The times of the calls of a disk or a store.
 #[derive(Clone, Copy)]
@@ -30,18 +30,18 @@ impl RaftHandle {
     }
 
     /// Tells a leader why it should hand over. It must be repeated each second.
-    pub fn report_handicaps(&self, handicaps: Handicaps) {
-        self.network.succession.lock().handicaps = Some((self.host.clock.now(), handicaps));
+    pub fn report_impairments(&self, impairments: Impairments) {
+        self.network.succession.lock().impairments = Some((self.host.clock.now(), impairments));
     }
 
-    /// The alarm of a leader that keeps its role in spite of a handicap, because earlier handovers have not helped.
-    pub fn postponed_handover(&self) -> Option<Trouble> {
-        let (until, handicap, node) = self.network.succession.lock().postponed?;
+    /// The alarm of a leader that keeps its role in spite of an impairment, because earlier handovers have not helped.
+    pub fn postponed_handover(&self) -> Option<LocalAlarm> {
+        let (until, impairment, node) = self.network.succession.lock().postponed?;
         let detail = format!(
-            "leads although it {handicap}, because node {node} could not lead a short time ago. It tries again at ever \
+            "leads although it {impairment}, because node {node} could not lead a short time ago. It tries again at ever \
              longer intervals. Repair either node, or use `confman cluster transfer`"
         );
-        (self.host.clock.now() < until).then(|| Trouble::new(AlarmName::HandoverPostponed, detail))
+        (self.host.clock.now() < until).then(|| LocalAlarm::new(AlarmName::HandoverPostponed, detail))
     }
 
     /// The followers that have lost entries which they had acknowledged.

@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use futures_util::future::poll_immediate;
 use tokio::sync::oneshot;
 
-/// Gives out turns. It keeps the end of the last one.
+/// Gives out turns. It keeps the end of the last one. Each request has its own task, so it has a lock.
 #[derive(Default)]
 pub(super) struct Turns(Mutex<Option<oneshot::Receiver<()>>>);
 

@@ -24,15 +24,15 @@ function stageOf(segment: string): number {
 }
 
 /** All namespaces that inherit from this one, also through others. */
-export function heirsOf(namespace: string): string[] {
-  const heirs = new Set<string>();
-  for (let known = -1; known < heirs.size;) {
-    known = heirs.size;
+export function descendantsOf(namespace: string): string[] {
+  const descendants = new Set<string>();
+  for (let known = -1; known < descendants.size;) {
+    known = descendants.size;
     for (const { path, parents } of namespaces.get() ?? []) {
-      if (parents?.some((it) => it === namespace || heirs.has(it))) heirs.add(path);
+      if (parents?.some((it) => it === namespace || descendants.has(it))) descendants.add(path);
     }
   }
-  return [...heirs].sort();
+  return [...descendants].sort();
 }
 
 /** The stage of each name. 0 is that of shared defaults. The segments that all names have say nothing. */
@@ -40,7 +40,7 @@ export function stagesOf(names: string[]): (name: string) => number {
   const isCommon = (segment: string): boolean => names.every((name) => name.split("/").includes(segment));
   return (name) => {
     const stage = Math.max(...name.split("/").map((it) => (isCommon(it) ? -1 : stageOf(it))));
-    return stage >= 0 ? stage : heirsOf(name).some((it) => names.includes(it)) ? 0 : UNKNOWN_STAGE;
+    return stage >= 0 ? stage : descendantsOf(name).some((it) => names.includes(it)) ? 0 : UNKNOWN_STAGE;
   };
 }
 

@@ -1,7 +1,7 @@
 // The steps of a plan, as applications will see them.
 
 import type { VNode } from "preact";
-import { heirsOf } from "../api/environments";
+import { descendantsOf } from "../api/environments";
 import { count, Notice } from "../ui/layout";
 import { messageOf } from "../ui/load";
 import { type DiffItem, Diffs } from "./diff";
@@ -50,8 +50,8 @@ const REACHES_MIN = 10;
 function Reach({ steps }: { steps: Step[] }): VNode | null {
   const reached = new Set(steps.flatMap(({ reaches = [] }) => reaches));
   const written = new Set(steps.map(({ namespace }) => namespace));
-  const heirs = new Set([...written].flatMap(heirsOf));
-  const spared = [...heirs].filter((it) => !reached.has(it) && !written.has(it));
+  const descendants = new Set([...written].flatMap(descendantsOf));
+  const spared = [...descendants].filter((it) => !reached.has(it) && !written.has(it));
   if (reached.size + spared.length === 0) return null;
   const mayBeCut = spared.length > 0 && reached.size >= REACHES_MIN;
   return (

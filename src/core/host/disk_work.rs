@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::base::{AlarmName, Trouble};
+use crate::base::{AlarmName, LocalAlarm};
 
 /// Work that needs space on the disk of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,14 +48,14 @@ impl DiskWork {
     }
 
     /// The alarm while this work waits. It asks for a little more, because the state grows until the space is free.
-    pub fn trouble(self, needed_bytes: u64, free_bytes: u64) -> Trouble {
+    pub fn alarm(self, needed_bytes: u64, free_bytes: u64) -> LocalAlarm {
         let asked_bytes = needed_bytes.saturating_add(needed_bytes / 16);
         let missing_mib = asked_bytes.saturating_sub(free_bytes).div_ceil(1 << 20).max(1);
         let detail = format!(
             "needs {missing_mib} MiB more free disk space for {self}. Free some space, enlarge the disk, or keep less \
              history. It then continues by itself"
         );
-        Trouble::new(AlarmName::DiskTight, detail)
+        LocalAlarm::new(AlarmName::DiskTight, detail)
     }
 }
 
@@ -93,7 +93,7 @@ mod tests {
 
     #[test]
     fn the_alarm_rounds_the_missing_space_up() {
-        let detail = DiskWork::Erasure.trouble((40 << 20) + 1, 30 << 20).detail;
+        let detail = DiskWork::Erasure.alarm((40 << 20) + 1, 30 << 20).detail;
         assert!(detail.starts_with("needs 13 MiB more free disk space for removing erased values"), "{detail}");
     }
 }

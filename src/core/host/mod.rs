@@ -43,7 +43,7 @@ mod workers;
 
 use std::future::Future;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 pub use cache::CacheFile;
@@ -69,6 +69,19 @@ pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// A stream of random numbers. Every stream of a node descends from one [`Entropy`].
 pub type Rng = StdRng;
+
+/// A stream that many tasks draw from. A draw takes less time than a message would, so it has a lock.
+pub struct SharedRng(Mutex<Rng>);
+
+impl SharedRng {
+    pub fn new(rng: Rng) -> SharedRng {
+        SharedRng(Mutex::new(rng))
+    }
+
+    pub fn lock(&self) -> MutexGuard<'_, Rng> {
+        self.0.lock().expect("no holder of this lock can panic")
+    }
+}
 
 /// Time as this node knows it.
 pub trait Clock: Send + Sync {

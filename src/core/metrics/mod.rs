@@ -3,27 +3,27 @@
 //! Measuring costs a few atomic additions. Each part of a node registers a function that reports its values, and only a
 //! scrape calls it. Every node has a registry of its own, so that several can run in one process.
 
+mod alarms;
 mod durations;
-mod troubles;
 
 use std::fmt;
 use std::sync::{Arc, Mutex};
 
+pub use alarms::WeakChecks;
 pub use durations::Durations;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, NoLabelSet, prometheus_text};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::exemplar::Exemplar;
 use prometheus_client::registry::Registry;
-pub use troubles::WeakChecks;
 
-pub use crate::base::{Subject, Trouble};
+pub use crate::base::{LocalAlarm, Subject};
 
 /// The metrics of one node. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct Metrics {
     registry: Arc<Mutex<Registry>>,
-    checks: troubles::Checks,
+    checks: alarms::Checks,
 }
 
 /// The media type of [`Metrics::text`].

@@ -1,8 +1,8 @@
 mod api_keys;
 mod connections;
+mod descendants;
 mod erasure;
 mod groups;
-mod heirs;
 mod hooks;
 mod inheritance;
 mod makers;
@@ -274,7 +274,7 @@ impl<'a, V: View> Transition<'a, V> {
         if matches!(outcome, Outcome::Set { .. } | Outcome::Deleted | Outcome::Txn { .. }) && self.is_direct_revert()? {
             self.mark_as_reverted()?;
         }
-        self.tell_reviewed_heirs()?;
+        self.tell_reviewed_descendants()?;
         Ok(outcome)
     }
 

@@ -23,7 +23,7 @@ pub struct CanaryRecord {
     /// How often its time has begun again.
     pub setbacks: Endings,
     /// The endings per day that are usual on published values.
-    pub habit: Endings,
+    pub baseline: Endings,
     pub past: Option<PastFailures>,
     /// From this on, it gets the published values.
     pub retirement: Option<Retirement>,

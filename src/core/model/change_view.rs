@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use super::approvals::Shortfall;
 use super::codec::encoded_bytes;
+use super::conceal::is_secret;
 use super::required_stages::RolloutTerms;
 use super::rollout::RolloutSummary;
-use super::veil::is_secret;
 use super::{
     CHANGE_BYTES_MAX, Change, ChangeRequest, Compare, Edits, Entry, Key, KeyState, Namespace, Parties, PendingWrite,
     Policies, Reach, Record, TxnOp, View, effective_after, lineage_in,
@@ -107,7 +107,7 @@ impl ChangeView {
         if view.level() < Level::TEAMS {
             return Ok(shown);
         }
-        shown.veil_old_values(view, applying)?;
+        shown.conceal_old_values(view, applying)?;
         shown.rollout = rollout.summary(view, &shown.change)?;
         shown.change.rollout_terms = RolloutTerms::default();
         // A receipt keeps the response to a step, and would keep the earlier values beyond their erasure.
@@ -127,8 +127,8 @@ impl ChangeView {
     }
 
     /// Hides the plain values of entries that have become secrets.
-    fn veil_old_values<V: View>(&mut self, view: &V, applying: Option<LogId>) -> Result<(), V::Error> {
-        let veiled = self.change.veiled_proposals(view)?;
+    fn conceal_old_values<V: View>(&mut self, view: &V, applying: Option<LogId>) -> Result<(), V::Error> {
+        let concealed = self.change.concealed_proposals(view)?;
         let ChangeRequest { draft, base, published, .. } = &mut self.change;
         // While it is being published, the view lacks its entries.
         let is_being_published = published.is_some_and(|(at, _)| Some(at) == applying);
@@ -136,42 +136,42 @@ impl ChangeView {
             if let (TxnOp::Set { content, .. }, Some(old)) = (op, old)
                 && content.is_sealed
             {
-                old.content.veil();
+                old.content.conceal();
             }
         }
         for Entry { namespace, key, content, revision, .. } in base.iter_mut().flatten() {
             if is_secret(view, namespace, key)? || view.has_secret_after(namespace, key, revision.index)? {
-                content.veil();
+                content.conceal();
             }
         }
         for (namespace, key, content) in draft.txn.contents_mut() {
-            if veiled.contains(&(namespace.clone(), key.clone())) {
-                content.veil();
+            if concealed.contains(&(namespace.clone(), key.clone())) {
+                content.conceal();
             }
         }
         Ok(())
     }
 
     /// Hides the plain values of the entries that its step has just written as secrets, like a new override of one.
-    pub(super) fn veil_new_secrets(&mut self, changes: &[Change]) {
+    pub(super) fn conceal_new_secrets(&mut self, changes: &[Change]) {
         let written = changes.iter().filter_map(|change| match change {
             Change::Key { state: KeyState::Live(entry), .. } if entry.content.is_sealed => Some(entry),
             _ => None,
         });
         let secrets: BTreeSet<(&Namespace, &Key)> = written.map(|entry| (&entry.namespace, &entry.key)).collect();
-        self.veil_entries(|namespace, key| secrets.contains(&(namespace, key)));
+        self.conceal_entries(|namespace, key| secrets.contains(&(namespace, key)));
     }
 
     /// Hides the earlier and the proposed plain values of some entries.
-    pub fn veil_entries(&mut self, is_hidden: impl Fn(&Namespace, &Key) -> bool) {
+    pub fn conceal_entries(&mut self, is_hidden: impl Fn(&Namespace, &Key) -> bool) {
         for Entry { namespace, key, content, .. } in self.change.base.iter_mut().flatten() {
             if is_hidden(namespace, key) {
-                content.veil();
+                content.conceal();
             }
         }
         for (namespace, key, content) in self.change.draft.txn.contents_mut() {
             if is_hidden(namespace, key) {
-                content.veil();
+                content.conceal();
             }
         }
     }
@@ -192,9 +192,9 @@ impl ChangeView {
 }
 
 fn without_secrets<V: View>(view: &V, change: &ChangeRequest, mut edits: Edits) -> Result<Edits, V::Error> {
-    let veiled = change.veiled_proposals(view)?;
+    let concealed = change.concealed_proposals(view)?;
     for (name, was) in &mut edits.replaced {
-        if veiled.contains(name) || is_secret(view, &name.0, &name.1)? {
+        if concealed.contains(name) || is_secret(view, &name.0, &name.1)? {
             was.hide();
         }
     }

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize, Serializer};
 
-use super::{Checked, Clearance, Condition, Credential, Findings, Hindsight, Once, Op};
+use super::{Assessment, Checked, Clearance, Condition, Credential, Findings, Once, Op};
 use crate::base::{Level, RequestId, WallTime};
 
 /// A change that a client requested, as the leader writes it to the log. It contains everything that apply may depend
@@ -31,7 +31,7 @@ pub struct Write {
     /// configuration file, which the node has checked, and for the node itself.
     pub credential: Option<Box<Credential>>,
     pub clearance: Option<Box<Clearance>>,
-    pub hindsight: Option<Box<Hindsight>>,
+    pub assessment: Option<Box<Assessment>>,
     pub findings: Option<Box<Findings>>,
 }
 
@@ -52,8 +52,8 @@ enum Extras<I, K, P> {
     Credential(K),
     Both(I, K),
     Cleared(Option<I>, Option<K>, P),
-    WithHindsight(Option<I>, Option<K>, Option<P>, Hindsight),
-    WithFindings(Option<I>, Option<K>, Option<P>, Option<Box<Hindsight>>, Box<Findings>),
+    WithAssessment(Option<I>, Option<K>, Option<P>, Assessment),
+    WithFindings(Option<I>, Option<K>, Option<P>, Option<Box<Assessment>>, Box<Findings>),
 }
 
 impl Serialize for Write {
@@ -65,12 +65,12 @@ impl Serialize for Write {
                     once.as_ref(),
                     credential.as_ref(),
                     clearance,
-                    self.hindsight.clone(),
+                    self.assessment.clone(),
                     findings.clone(),
                 )
             }
-            (once, credential) if let Some(hindsight) = &self.hindsight => {
-                Extras::WithHindsight(once.as_ref(), credential.as_ref(), self.clearance.as_ref(), **hindsight)
+            (once, credential) if let Some(assessment) = &self.assessment => {
+                Extras::WithAssessment(once.as_ref(), credential.as_ref(), self.clearance.as_ref(), **assessment)
             }
             (once, credential) if let Some(clearance) = &self.clearance => {
                 Extras::Cleared(once.as_ref(), credential.as_ref(), clearance)
@@ -86,11 +86,11 @@ impl Serialize for Write {
 
 impl From<WriteForm<Op, Condition, Box<Once>, Box<Credential>, Box<Clearance>>> for Write {
     fn from(form: WriteForm<Op, Condition, Box<Once>, Box<Credential>, Box<Clearance>>) -> Write {
-        let mut hindsight = None;
+        let mut assessment = None;
         let mut findings = None;
         let (once, credential, clearance) = match form.extras {
             Extras::WithFindings(once, credential, clearance, judged, found) => {
-                hindsight = judged;
+                assessment = judged;
                 findings = Some(found);
                 (once, credential, clearance)
             }
@@ -99,12 +99,12 @@ impl From<WriteForm<Op, Condition, Box<Once>, Box<Credential>, Box<Clearance>>> 
             Extras::Credential(credential) => (None, Some(credential), None),
             Extras::Both(once, credential) => (Some(once), Some(credential), None),
             Extras::Cleared(once, credential, clearance) => (once, credential, Some(clearance)),
-            Extras::WithHindsight(once, credential, clearance, found) => {
-                hindsight = Some(Box::new(found));
+            Extras::WithAssessment(once, credential, clearance, found) => {
+                assessment = Some(Box::new(found));
                 (once, credential, clearance)
             }
         };
-        Write { op: form.op, condition: form.condition, once, credential, clearance, hindsight, findings }
+        Write { op: form.op, condition: form.condition, once, credential, clearance, assessment, findings }
     }
 }
 
@@ -114,8 +114,8 @@ impl Write {
         if self.findings.is_some() {
             return self.op.level().max(Level::MAKERS);
         }
-        if let Some(hindsight) = &self.hindsight {
-            return self.op.level().max(hindsight.level());
+        if let Some(assessment) = &self.assessment {
+            return self.op.level().max(assessment.level());
         }
         let of_credential = if self.credential.is_some() { Level::API_KEYS } else { Level::FIRST };
         let of_clearance = if self.clearance.is_some() { Level::REVIEWS } else { Level::FIRST };
@@ -150,7 +150,7 @@ impl From<Op> for Write {
             once: None,
             credential: None,
             clearance: None,
-            hindsight: None,
+            assessment: None,
             findings: None,
         }
     }

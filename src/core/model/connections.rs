@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{HeirPolicies, Key, Namespace, Resource, ResourceKind, Rule, View};
+use super::{DescendantPolicies, Key, Namespace, Resource, ResourceKind, Rule, View};
 use crate::base::Level;
 
 /// The rules that one policy passes on to one ancestor, and whether each binds.
@@ -27,7 +27,7 @@ pub(super) struct RuleSources(pub BTreeMap<(Rule, bool), BTreeSet<Namespace>>);
 
 impl Resource for Connection {
     const KIND: ResourceKind =
-        ResourceKind { byte: 18, noun: "connection", level: Level::REPAIRS, ..HeirPolicies::KIND };
+        ResourceKind { byte: 18, noun: "connection", level: Level::REPAIRS, ..DescendantPolicies::KIND };
 }
 
 impl Resource for ConnectionCount {

@@ -23,7 +23,7 @@ pub struct Content {
 
 /// Two more forms count as sealed, so that no code shows them by mistake. No encrypted value begins with these.
 const ERASED: char = '#';
-const VEILED: char = '!';
+const CONCEALED: char = '!';
 
 impl Content {
     pub fn new(value: impl Into<String>, value_type: ValueType) -> Content {
@@ -59,16 +59,16 @@ impl Content {
     }
 
     /// Makes an old plain value of a secret read like a secret. Reads do that: no entry is stored so.
-    pub fn veil(&mut self) {
+    pub fn conceal(&mut self) {
         if !self.is_sealed {
-            self.seal(format!("{VEILED}{}", self.value));
+            self.seal(format!("{CONCEALED}{}", self.value));
         }
     }
 
-    /// The plain text, if it is only [veiled](Self::veil).
+    /// The plain text, if it is only [concealed](Self::conceal).
     #[cfg(feature = "node")]
-    pub fn unveiled(&self) -> Option<&str> {
-        self.value.strip_prefix(VEILED).filter(|_| self.is_sealed && !self.is_resolved)
+    pub fn unconcealed(&self) -> Option<&str> {
+        self.value.strip_prefix(CONCEALED).filter(|_| self.is_sealed && !self.is_resolved)
     }
 
     /// Makes it a secret with this resolved text.

@@ -39,7 +39,7 @@ pub struct Inheritance {
 
 /// The policies whose rules apply to a namespace only because of its descendants, up to format level 5.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct HeirPolicies {
+pub(crate) struct DescendantPolicies {
     pub prefixes: BTreeSet<Namespace>,
     /// Their rules, from format level 4 on.
     #[serde(skip)]
@@ -57,7 +57,7 @@ impl Resource for Inheritance {
     };
 }
 
-impl Resource for HeirPolicies {
+impl Resource for DescendantPolicies {
     const KIND: ResourceKind = ResourceKind { byte: 8, noun: "heir policies", scope: Scope::Home, ..Inheritance::KIND };
 
     annexes!(TEAMS: [connections]);
@@ -149,10 +149,10 @@ impl Reach {
         let is_set = BTreeMap::from_iter(ops.iter().map(|op| (op.name(), matches!(op, TxnOp::Set { .. }))));
         let reach = |op: &TxnOp| {
             let ((source, key), mut reach) = (op.name(), Reach::default());
-            for heir in &descendants[source] {
-                if checks > REACH_CHECKS_MAX || !is_overridden(view, &is_set, heir, (source, key))? {
+            for descendant in &descendants[source] {
+                if checks > REACH_CHECKS_MAX || !is_overridden(view, &is_set, descendant, (source, key))? {
                     reach.count += 1;
-                    reach.named.extend((reach.named.len() < REACHED_NAMED_MAX / ops.len()).then(|| heir.clone()));
+                    reach.named.extend((reach.named.len() < REACHED_NAMED_MAX / ops.len()).then(|| descendant.clone()));
                 }
             }
             Ok(reach)
@@ -165,10 +165,10 @@ impl Reach {
 fn is_overridden<V: View>(
     view: &V,
     is_set: &BTreeMap<(&Namespace, &Key), bool>,
-    heir: &Namespace,
+    descendant: &Namespace,
     (source, key): (&Namespace, &Key),
 ) -> Result<bool, V::Error> {
-    for earlier in lineage_in(view, std::slice::from_ref(heir))?.iter().take_while(|it| *it != source) {
+    for earlier in lineage_in(view, std::slice::from_ref(descendant))?.iter().take_while(|it| *it != source) {
         let exists = match is_set.get(&(earlier, key)) {
             Some(is_set) => *is_set,
             None => matches!(view.key(earlier, key)?, Some(KeyState::Live(_))),

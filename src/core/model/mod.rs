@@ -14,6 +14,7 @@ mod change_view;
 mod cluster_event;
 pub mod codec;
 mod command;
+mod conceal;
 mod condition;
 mod connections;
 mod content;
@@ -58,7 +59,6 @@ mod spring;
 pub mod testing;
 mod txn;
 mod untyped;
-mod veil;
 
 pub use api_key::{ApiKeyName, ApiKeyState, Credential, NewApiKey, SecretHash};
 pub use apply::{View, apply, apply_membership, apply_unchanged};
@@ -89,7 +89,7 @@ pub use erasure::Erasure;
 pub use findings::Findings;
 pub use grants::{GRANTS_MAX, Grant, Grants, InvalidGrants, Missing, Role, TOKEN_GRANTS_MAX};
 pub use hook::{Attempt, EndedHook, EventFilter, Hook, HookFormat, HookProgress, HookSecret, HookUrl, SigningSecret};
-pub(crate) use inheritance::HeirPolicies;
+pub(crate) use inheritance::DescendantPolicies;
 pub use inheritance::{Inheritance, LEVELS_MAX, PARENTS_MAX, Reach, Settings, depth_first, lineage, lineage_in};
 pub use keyring::Keyring;
 pub(crate) use makers::Parties;
@@ -117,7 +117,7 @@ pub use policy::{
 };
 pub use quota::{Counted, Limits, QuotaState, Usage};
 pub use registry::{Birth, GroupMembers, GroupOp, GroupState, Phase, Registry, Split};
-pub use repair::{Flaw, Hindsight, RevertMark, Verdict};
+pub use repair::{Assessment, Flaw, RevertMark, Verdict};
 pub use required_stages::Shortcut;
 #[cfg(feature = "node")]
 pub use resource::encode as encode_resource;
@@ -129,7 +129,7 @@ pub use rollout::{Canaries, CanaryMark, InstanceId, RolloutPlan, RolloutStep, Ro
 pub use rollout::{RequiredPlan, with_descendants};
 pub use routes::{Routes, Slots, Take, slot_of};
 pub(crate) use rules::Connections;
-pub use rules::{HeirRules, Rule};
+pub use rules::{DescendantRules, Rule};
 pub use spring::{SpringMode, SpringSource};
 pub use txn::{Compare, FailedCompare, InvalidTxn, OpResult, Txn, TxnOp};
 pub use untyped::{Misfit, Untyped, kept_types};

@@ -9,9 +9,9 @@ use super::resource::{declaration, decode, encode};
 use super::rollout::Rollout;
 use super::{
     Action, ApiKeyState, Applied, ApprovalTerms, ApprovingKey, AuditEvent, CanaryMark, ChangeRequest, ChangeView,
-    ClosedChange, ClusterEvent, Command, Condition, Connections, Content, Denial, Digest, Draft, Edits, EndedHook,
-    Entry, Erasure, FailedChange, Fingerprint, HeirPolicies, HeirRules, Hook, Inheritance, Key, Keyring, Limits,
-    NamespaceState, Op, OpenChange, Policy, Receipt, Resource, ResourceKind, RolloutPlan, SigningSecret, Take,
+    ClosedChange, ClusterEvent, Command, Condition, Connections, Content, Denial, DescendantPolicies, DescendantRules,
+    Digest, Draft, Edits, EndedHook, Entry, Erasure, FailedChange, Fingerprint, Hook, Inheritance, Key, Keyring,
+    Limits, NamespaceState, Op, OpenChange, Policy, Receipt, Resource, ResourceKind, RolloutPlan, SigningSecret, Take,
 };
 use crate::base::WallTime;
 use crate::base::pins::Pins;
@@ -58,9 +58,9 @@ fn resources() {
         pins.check::<(Hook, Option<bool>, Option<String>, Vec<SigningSecret>, Option<WallTime>)>("Hook");
         pins.check::<Keyring>("Keyring");
         pins.check::<Inheritance>("Inheritance");
-        pins.check::<(HeirPolicies, Connections)>("HeirPolicies");
+        pins.check::<(DescendantPolicies, Connections)>("DescendantPolicies");
         pins.check::<Erasure>("Erasure");
-        pins.check::<HeirRules>("HeirRules");
+        pins.check::<DescendantRules>("DescendantRules");
         pins.check::<EndedHook>("EndedHook");
         pins.check::<CanaryMark>("CanaryMark");
         pins.check::<ClusterEvent>("ClusterEvent");
@@ -72,10 +72,10 @@ fn resources() {
         check_bodies::<Hook>(pins);
         check_bodies::<Keyring>(pins);
         check_bodies::<Inheritance>(pins);
-        check_bodies::<HeirPolicies>(pins);
+        check_bodies::<DescendantPolicies>(pins);
         check_bodies::<FailedChange>(pins);
         check_bodies::<Erasure>(pins);
-        check_bodies::<HeirRules>(pins);
+        check_bodies::<DescendantRules>(pins);
         check_bodies::<EndedHook>(pins);
         check_bodies::<CanaryMark>(pins);
         check_bodies::<RevertMark>(pins);

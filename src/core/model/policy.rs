@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::codec::annexes;
 use super::{
-    ChangeRequest, Connections, Content, Counted, HeirRules, Key, KeyState, Namespace, Op, Resource, ResourceKind,
-    Role, RolloutPlan, Rule, Scope, TxnOp, View,
+    ChangeRequest, Connections, Content, Counted, DescendantRules, Key, KeyState, Namespace, Op, Resource,
+    ResourceKind, Role, RolloutPlan, Rule, Scope, TxnOp, View,
 };
 use crate::base::{Level, LogId};
 
@@ -182,8 +182,8 @@ impl Policies {
 pub struct SchemaPolicies {
     pub policies: Policies,
     /// The last change of what the descendants ask of one of the namespaces.
-    pub heirs: Option<LogId>,
-    of_heirs: BTreeMap<Namespace, BTreeSet<Namespace>>,
+    pub descendants: Option<LogId>,
+    of_descendants: BTreeMap<Namespace, BTreeSet<Namespace>>,
     /// From format level 4 on: for each namespace, the policies and patterns of the schemas that bind it.
     binding: BTreeMap<Namespace, BTreeSet<(Namespace, String)>>,
 }
@@ -195,7 +195,7 @@ impl SchemaPolicies {
         mut policies: Policies,
         namespaces: impl IntoIterator<Item = &'a Namespace>,
     ) -> Result<SchemaPolicies, V::Error> {
-        let (mut heirs, mut of_heirs) = (None, BTreeMap::new());
+        let (mut descendants, mut of_descendants) = (None, BTreeMap::new());
         for namespace in namespaces {
             let Some(revision) = Connections::revision(view, namespace)? else { continue };
             let prefixes = BTreeSet::from_iter(Connections::of(view, namespace)?.0.into_keys());
@@ -203,11 +203,11 @@ impl SchemaPolicies {
                 let found = view.resource(Policy::KIND.byte, prefix.as_str())?;
                 policies.0.extend(found.map(|policy| (prefix.clone(), (policy.revision, policy.body()))));
             }
-            heirs = heirs.max(Some(revision));
-            of_heirs.insert(namespace.clone(), prefixes);
+            descendants = descendants.max(Some(revision));
+            of_descendants.insert(namespace.clone(), prefixes);
         }
         policies.0.retain(|_, (_, policy)| !policy.schemas.is_empty());
-        Ok(SchemaPolicies { policies, heirs, of_heirs, binding: BTreeMap::new() })
+        Ok(SchemaPolicies { policies, descendants, of_descendants, binding: BTreeMap::new() })
     }
 
     /// Those for a write of these entries. From format level 4 on, it has one policy of the descendants for each distinct
@@ -225,7 +225,7 @@ impl SchemaPolicies {
         let mut found = SchemaPolicies { policies, ..SchemaPolicies::default() };
         for namespace in namespaces {
             let keys = || names.iter().filter(|(of, _)| *of == namespace).map(|(_, key)| *key);
-            let Some((rules, revision)) = HeirRules::for_keys(view, namespace, keys())? else { continue };
+            let Some((rules, revision)) = DescendantRules::for_keys(view, namespace, keys())? else { continue };
             for (rule, prefix) in rules.binding {
                 let Rule::Schema { pattern, .. } = rule else { continue };
                 if !keys().any(|key| key_matches(&pattern, key.as_str())) {
@@ -235,7 +235,7 @@ impl SchemaPolicies {
                     let policy = view.resource(Policy::KIND.byte, prefix.as_str())?;
                     found.policies.0.extend(policy.map(|policy| (prefix.clone(), (policy.revision, policy.body()))));
                 }
-                found.heirs = found.heirs.max(Some(revision));
+                found.descendants = found.descendants.max(Some(revision));
                 found.binding.entry(namespace.clone()).or_default().insert((prefix, pattern));
             }
         }
@@ -259,7 +259,7 @@ impl SchemaPolicies {
     }
 
     pub fn applies(&self, prefix: &Namespace, to: &Namespace) -> bool {
-        to.is_within(prefix) || self.of_heirs.get(to).is_some_and(|prefixes| prefixes.contains(prefix))
+        to.is_within(prefix) || self.of_descendants.get(to).is_some_and(|prefixes| prefixes.contains(prefix))
     }
 }
 
@@ -303,8 +303,8 @@ pub struct Checked {
     /// See [`NewValues::source`]. For a new policy or new parents, the state whose entries were checked.
     pub source: Option<LogId>,
     pub violations: Vec<Violation>,
-    /// See [`SchemaPolicies::heirs`].
-    pub heirs: Option<LogId>,
+    /// See [`SchemaPolicies::descendants`].
+    pub descendants: Option<LogId>,
 }
 
 /// A value that a schema refuses.

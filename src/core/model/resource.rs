@@ -15,8 +15,8 @@ use super::makers::Makers;
 use super::repair::RevertMark;
 use super::spring::ProfileMark;
 use super::{
-    Action, CanaryMark, ChangeRequest, ClosedChange, ClusterEvent, ClusterGrant, Digest, EndedHook, Erasure,
-    FailedChange, Grants, HeirPolicies, HeirRules, Hook, Inheritance, Keyring, Missing, Namespace, Op, OpenChange,
+    Action, CanaryMark, ChangeRequest, ClosedChange, ClusterEvent, ClusterGrant, DescendantPolicies, DescendantRules,
+    Digest, EndedHook, Erasure, FailedChange, Grants, Hook, Inheritance, Keyring, Missing, Namespace, Op, OpenChange,
     Policy, PrincipalName, Requester, Role, Routes, View, codec,
 };
 use crate::base::{GroupId, Level, LogId, WallTime};
@@ -30,10 +30,10 @@ static KINDS: &[Declared] = &[
     declared::<Hook>(),
     declared::<Keyring>(),
     declared::<Inheritance>(),
-    declared::<HeirPolicies>(),
+    declared::<DescendantPolicies>(),
     declared::<FailedChange>(),
     declared::<Erasure>(),
-    declared::<HeirRules>(),
+    declared::<DescendantRules>(),
     declared::<EndedHook>(),
     declared::<CanaryMark>(),
     declared::<RevertMark>(),

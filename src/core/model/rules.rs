@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::connections::{Connection, ConnectionCount, RuleSources, body};
-use super::{Digest, HeirPolicies, Key, Namespace, Policy, Record, Resource, ResourceKind, View};
+use super::{DescendantPolicies, Digest, Key, Namespace, Policy, Record, Resource, ResourceKind, View};
 use crate::base::{Level, LogId};
 
 /// One demand of a policy. Stored: the order is fixed.
@@ -29,13 +29,14 @@ pub(crate) struct Connections(pub BTreeMap<Namespace, BTreeMap<Rule, bool>>);
 /// The distinct rules of the `Connections`, each with the first policy that has it. The format levels 4
 /// and 5 store it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HeirRules {
+pub struct DescendantRules {
     pub binding: BTreeMap<Rule, Namespace>,
     pub advisory: BTreeMap<Rule, Namespace>,
 }
 
-impl Resource for HeirRules {
-    const KIND: ResourceKind = ResourceKind { byte: 12, noun: "heir rules", level: Level::TEAMS, ..HeirPolicies::KIND };
+impl Resource for DescendantRules {
+    const KIND: ResourceKind =
+        ResourceKind { byte: 12, noun: "heir rules", level: Level::TEAMS, ..DescendantPolicies::KIND };
 }
 
 impl Rule {
@@ -57,7 +58,7 @@ impl Connections {
             let all = Connection::all_of(view, ancestor)?.into_iter();
             return Ok(Connections(all.map(|Connection { prefix, rules }| (prefix, rules)).collect()));
         }
-        let HeirPolicies { prefixes, mut connections } = body(view, ancestor.as_str())?.unwrap_or_default();
+        let DescendantPolicies { prefixes, mut connections } = body(view, ancestor.as_str())?.unwrap_or_default();
         for prefix in prefixes {
             connections.0.entry(prefix).or_default();
         }
@@ -66,7 +67,7 @@ impl Connections {
 
     /// The last change of those of an ancestor. `None` if it has none.
     pub fn revision<V: View>(view: &V, ancestor: &Namespace) -> Result<Option<LogId>, V::Error> {
-        let kind = if view.level() >= Level::REPAIRS { ConnectionCount::KIND } else { HeirPolicies::KIND };
+        let kind = if view.level() >= Level::REPAIRS { ConnectionCount::KIND } else { DescendantPolicies::KIND };
         Ok(view.resource(kind.byte, ancestor.as_str())?.map(|record| record.revision))
     }
 
@@ -80,8 +81,8 @@ impl Connections {
         Ok(all)
     }
 
-    pub fn distinct(&self) -> HeirRules {
-        let mut distinct = HeirRules::default();
+    pub fn distinct(&self) -> DescendantRules {
+        let mut distinct = DescendantRules::default();
         for (prefix, rules) in &self.0 {
             for (rule, binds) in rules {
                 let same = if *binds { &mut distinct.binding } else { &mut distinct.advisory };
@@ -92,10 +93,10 @@ impl Connections {
     }
 }
 
-impl HeirRules {
-    pub fn of<V: View>(view: &V, ancestor: &Namespace) -> Result<HeirRules, V::Error> {
+impl DescendantRules {
+    pub fn of<V: View>(view: &V, ancestor: &Namespace) -> Result<DescendantRules, V::Error> {
         if view.level() >= Level::REPAIRS {
-            return Ok(HeirRules::from_sources(RuleSources::all_of(view, ancestor)?));
+            return Ok(DescendantRules::from_sources(RuleSources::all_of(view, ancestor)?));
         }
         Ok(body(view, ancestor.as_str())?.unwrap_or_default())
     }
@@ -105,17 +106,17 @@ impl HeirRules {
         view: &V,
         ancestor: &Namespace,
         keys: impl IntoIterator<Item = &'a Key>,
-    ) -> Result<Option<(HeirRules, LogId)>, V::Error> {
+    ) -> Result<Option<(DescendantRules, LogId)>, V::Error> {
         if view.level() < Level::REPAIRS {
-            let record = view.resource(HeirRules::KIND.byte, ancestor.as_str())?;
+            let record = view.resource(DescendantRules::KIND.byte, ancestor.as_str())?;
             return Ok(record.map(|record| (record.body(), record.revision)));
         }
         let Some(revision) = Connections::revision(view, ancestor)? else { return Ok(None) };
-        Ok(Some((HeirRules::from_sources(RuleSources::for_keys(view, ancestor, keys)?), revision)))
+        Ok(Some((DescendantRules::from_sources(RuleSources::for_keys(view, ancestor, keys)?), revision)))
     }
 
-    fn from_sources(rows: Vec<RuleSources>) -> HeirRules {
-        let mut rules = HeirRules::default();
+    fn from_sources(rows: Vec<RuleSources>) -> DescendantRules {
+        let mut rules = DescendantRules::default();
         for ((rule, binds), mut prefixes) in rows.into_iter().flat_map(|row| row.0) {
             let same = if binds { &mut rules.binding } else { &mut rules.advisory };
             same.extend(prefixes.pop_first().map(|first| (rule, first)));

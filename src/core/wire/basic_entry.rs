@@ -133,12 +133,12 @@ impl Entry {
         if let Some(value) = plain { Entry { value, masked: false, ..self } } else { self }
     }
 
-    /// As an entry of `heir`, which may be its own namespace.
-    pub fn inherited_by(self, heir: &str) -> Entry {
-        if self.namespace == heir {
+    /// As an entry of `descendant`, which may be its own namespace.
+    pub fn inherited_by(self, descendant: &str) -> Entry {
+        if self.namespace == descendant {
             self
         } else {
-            Entry { namespace: heir.to_owned(), from: Some(self.namespace), ..self }
+            Entry { namespace: descendant.to_owned(), from: Some(self.namespace), ..self }
         }
     }
 

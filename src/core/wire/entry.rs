@@ -185,12 +185,12 @@ impl JsonValue for EntryView<'_> {
 }
 
 impl EntryView<'_> {
-    /// Writes it as an entry of `heir`, with the plain text if it is a secret.
-    pub fn write_as(&self, heir: &model::Namespace, plain: Option<&str>, json: &mut Vec<u8>) {
+    /// Writes it as an entry of `descendant`, with the plain text if it is a secret.
+    pub fn write_as(&self, descendant: &model::Namespace, plain: Option<&str>, json: &mut Vec<u8>) {
         let model::Entry { namespace, key, content, version, revision, created_at, updated_at, updated_by } =
             self.entry;
         let mut shown = JsonObject::begin(json, self.members);
-        shown.add("namespace", heir.as_str());
+        shown.add("namespace", descendant.as_str());
         shown.add("key", key.as_str());
         shown.add_some("value", if content.is_sealed { plain } else { Some(content.value.as_str()) });
         shown.add("type", content.value_type.as_str());
@@ -201,7 +201,7 @@ impl EntryView<'_> {
         shown.add("updatedBy", updated_by.as_str());
         shown.add_some("labels", content.labels.as_ref());
         shown.add_some("secret", content.is_sealed.then_some(&true));
-        shown.add_some("from", (namespace != heir).then_some(namespace.as_str()));
+        shown.add_some("from", (namespace != descendant).then_some(namespace.as_str()));
         shown.end();
     }
 }

@@ -66,7 +66,7 @@ pub use cluster::{Alarm, AlarmKind, Cluster, ClusterGroup, ClusterNode, Formats,
 pub use documents::yaml_documents;
 pub use edited::{EarlierAction, Edited, EditedEntry};
 pub use entry::{Entry as FullEntry, EntryView, HistoryItem, Labels, NewValue};
-pub use file::{FileFormat, FileWriter, Unsayable, Variables};
+pub use file::{FileFormat, FileWriter, Unrepresentable, Variables};
 pub use groups::{Group, GroupList, MoveRequest, SplitPreview, SplitRequest, SplitTransaction};
 pub use history::{DiffChange, DiffItem, DiffList, Erasure, HistoryList, RollbackRequest};
 pub use hook::{Hook, HookFormat, HookResponse, RotateHookRequest, SetHookRequest, SkipMessageRequest};

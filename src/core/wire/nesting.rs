@@ -1,6 +1,6 @@
 //! The names of entries in a document. `model::nesting` has the rule.
 
-use super::{Entry, Labels, Unsayable};
+use super::{Entry, Labels, Unrepresentable};
 pub use crate::model::nesting::LABEL;
 use crate::model::{LABELS_MAX, nesting};
 
@@ -24,7 +24,7 @@ pub fn names<'a>(key: &'a str, separator: &str, labels: Option<&Labels>) -> Vec<
 }
 
 /// Each entry with its names. Fails if one would be a value and a mapping.
-pub fn divided<'a>(entries: &'a [Entry], separator: &str) -> Result<Vec<(Vec<&'a str>, &'a Entry)>, Unsayable> {
+pub fn divided<'a>(entries: &'a [Entry], separator: &str) -> Result<Vec<(Vec<&'a str>, &'a Entry)>, Unrepresentable> {
     let mut all = Vec::from_iter(entries.iter().map(|it| (names(&it.key, separator, it.labels.as_ref()), it)));
     all.sort_by(|one, other| one.0.cmp(&other.0));
     let Some([(_, outer), (_, inner)]) = all.windows(2).find(|pair| pair[1].0.starts_with(&pair[0].0)) else {
@@ -36,5 +36,5 @@ pub fn divided<'a>(entries: &'a [Entry], separator: &str) -> Result<Vec<(Vec<&'a
         "the key {outer:?} has a value, so {inner:?} cannot be nested in it. Rename one, or give the second one the \
          label {label}, which keeps it beside the first one"
     );
-    Err(Unsayable { keys: vec![outer, inner], why })
+    Err(Unrepresentable { keys: vec![outer, inner], why })
 }

@@ -181,11 +181,11 @@ fn float(digits: &str) -> Option<String> {
 
 /// Whether common readers take a scalar without quotes and tag for a string.
 pub(super) fn is_always_text(text: &str) -> bool {
-    Dialect::Plain.plain(text).0 == ValueType::String && doubt(text).is_none()
+    Dialect::Plain.plain(text).0 == ValueType::String && ambiguity(text).is_none()
 }
 
 /// Says how common readers differ from the plain dialect for a scalar without quotes and tag.
-pub(super) fn doubt(text: &str) -> Option<&'static str> {
+pub(super) fn ambiguity(text: &str) -> Option<&'static str> {
     fn pattern(pattern: &str) -> Regex {
         Regex::new(&format!("^(?:{pattern})$")).expect("a valid pattern")
     }

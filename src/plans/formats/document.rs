@@ -9,7 +9,7 @@ use confman_core::wire::ValueType;
 use super::dialect::{self, ALIAS_BYTES_MAX, Dialect};
 use super::fingerprint::Fingerprint;
 use super::problems::refuse;
-use super::{Budget, Destination, Doubt, KEY_BYTES_MAX, Leaf, Parsed, Unreadable, json, nesting, spelling, toml};
+use super::{Budget, Destination, KEY_BYTES_MAX, Leaf, LeafWarning, Parsed, Unreadable, json, nesting, spelling, toml};
 
 /// Maximum number of entries that aliases add to a file.
 pub(super) const ALIAS_ENTRIES_MAX: usize = 100_000;
@@ -30,10 +30,10 @@ pub(super) enum Notation {
 
 impl Notation {
     /// Says how other programs read a scalar.
-    fn doubt(self, node: &Node) -> Option<&'static str> {
+    fn warning(self, node: &Node) -> Option<&'static str> {
         match (self, &node.kind, node.tag.as_deref()) {
-            (Notation::Yaml, Kind::Scalar { text, is_plain: true }, None) => dialect::doubt(text),
-            (Notation::Yaml, Kind::Scalar { text, .. }, Some("!!timestamp")) => dialect::doubt(text),
+            (Notation::Yaml, Kind::Scalar { text, is_plain: true }, None) => dialect::ambiguity(text),
+            (Notation::Yaml, Kind::Scalar { text, .. }, Some("!!timestamp")) => dialect::ambiguity(text),
             (Notation::Yaml, _, Some("!")) => Some("imported as a string, but PyYAML ignores the tag !: use quotes"),
             (Notation::Toml, _, Some(_)) => Some("a date, a time, inf or nan is imported as a string"),
             _ => None,
@@ -185,9 +185,9 @@ impl<'a> Walk<'a> {
         }
         let is_scalar = matches!(node.kind, Kind::Scalar { .. });
         if !(is_scalar && self.has_types && self.to.objects.binary_search(&self.key).is_ok()) {
-            self.doubts(node, label.is_some(), &mut leaf.doubts);
+            self.add_warnings(node, label.is_some(), &mut leaf.warnings);
         }
-        leaf.doubted(modernized.map(|_| MODERNIZED))
+        leaf.with_warning(modernized.map(|_| MODERNIZED))
     }
 
     /// A mapping with an unknown tag or too long a key is one invalid entry.
@@ -197,19 +197,19 @@ impl<'a> Walk<'a> {
             || self.key.len() > KEY_BYTES_MAX
     }
 
-    /// Collects the first doubt of each kind.
-    fn doubts(&self, node: &Node, comes_back: bool, found: &mut Vec<Doubt>) {
+    /// Collects the first warning of each kind.
+    fn add_warnings(&self, node: &Node, comes_back: bool, found: &mut Vec<LeafWarning>) {
         match &node.kind {
             Kind::Scalar { text, .. } => {
-                let new = self.notation.doubt(node).filter(|why| found.iter().all(|known| known.why != *why));
+                let new = self.notation.warning(node).filter(|why| found.iter().all(|known| known.why != *why));
                 let Some(why) = new else { return };
                 let is_string = matches!(Dialect::Plain.value(node), Ok((ValueType::String, _)));
                 // A file that declares types is ours, and no other program reads it. A string `no` is taken for true.
                 let is_changed = dialect::old_boolean(text).is_some() || !(comes_back || self.has_types);
-                found.push(Doubt { line: node.line, why, changes_meaning: is_string && is_changed });
+                found.push(LeafWarning { line: node.line, why, changes_meaning: is_string && is_changed });
             }
-            Kind::List(items) => items.iter().for_each(|item| self.doubts(item, comes_back, found)),
-            Kind::Map(members) => members.iter().for_each(|member| self.doubts(&member.value, comes_back, found)),
+            Kind::List(items) => items.iter().for_each(|item| self.add_warnings(item, comes_back, found)),
+            Kind::Map(members) => members.iter().for_each(|member| self.add_warnings(&member.value, comes_back, found)),
         }
     }
 
@@ -232,7 +232,7 @@ impl<'a> Walk<'a> {
         };
         match labels {
             Ok(Some(labels)) => leaf.labels.get_or_insert_default().extend(labels),
-            Err(why) if self.is_nested => leaf = leaf.doubted(Some(why)),
+            Err(why) if self.is_nested => leaf = leaf.with_warning(Some(why)),
             _ => {}
         }
         leaf.key = self.key[self.to.prefix.len()..].to_owned();

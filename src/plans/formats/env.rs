@@ -25,7 +25,7 @@ const CARRIAGE_RETURN: &str = "the carriage return is imported, but Node and pyt
 #[derive(Default)]
 struct Syntax {
     /// How some programs read it.
-    doubt: Option<&'static str>,
+    warning: Option<&'static str>,
     /// Why it has no single sensible reading.
     change: Option<&'static str>,
     /// The offsets in the value of each `$` that may begin a variable.
@@ -69,7 +69,7 @@ pub(super) fn leaves(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unrea
                     Ok(unquoted(on_line, exported.is_some(), &mut syntax))
                 };
                 let lacks_quotes = !has_quotes && value.as_deref().is_ok_and(FileWriter::needs_shell_quotes);
-                let is_ambiguous = syntax.doubt.is_some() || lacks_quotes;
+                let is_ambiguous = syntax.warning.is_some() || lacks_quotes;
                 let mut leaf = match value {
                     Ok(value) => leaf(number, name, value, syntax, &mut scope),
                     Err(why) => Leaf::text(number, name.to_owned(), Err(why)),
@@ -86,21 +86,22 @@ pub(super) fn leaves(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unrea
 }
 
 fn leaf(line: usize, name: &str, written: String, syntax: Syntax, scope: &mut Scope) -> Leaf {
-    let (value, doubt, unknown) = match scope.set(name, &written, &syntax.dollars) {
+    let (value, warning, unknown) = match scope.set(name, &written, &syntax.dollars) {
         Ok(Some(replaced)) => (replaced, Some(REPLACED), None),
         Ok(None) => {
-            let doubt = doubt_of_value(&written);
-            (written, doubt, None)
+            let warning = warning_about(&written);
+            (written, warning, None)
         }
         Err(why) => (written, None, Some(why)),
     };
     let change = syntax.change.or(unknown);
-    let mut leaf = Leaf::text(line, name.to_owned(), Ok(value)).doubted(syntax.doubt.or(doubt)).changed(change);
+    let mut leaf =
+        Leaf::text(line, name.to_owned(), Ok(value)).with_warning(syntax.warning.or(warning)).changed(change);
     leaf.fingerprint.notation = change.is_some().into();
     leaf
 }
 
-fn doubt_of_value(value: &str) -> Option<&'static str> {
+fn warning_about(value: &str) -> Option<&'static str> {
     let has_variable = value.find("${").is_some_and(|at| value[at..].contains('}'));
     has_variable.then_some(VARIABLE).or(value.contains('\r').then_some(CARRIAGE_RETURN))
 }
@@ -116,9 +117,9 @@ fn unquoted(text: &str, is_for_shell: bool, syntax: &mut Syntax) -> String {
     } else if is_for_shell && value.starts_with('~') {
         syntax.change = Some(TILDE);
     } else if value.contains('#') || text.starts_with('#') {
-        syntax.doubt = Some(HASH);
+        syntax.warning = Some(HASH);
     } else if whole.split('#').next().is_some_and(|it| it.trim_matches(' ') != value) {
-        syntax.doubt = Some(TAB);
+        syntax.warning = Some(TAB);
     }
     syntax.dollars = value.match_indices('$').map(|(at, _)| at).filter(|at| !value[..*at].ends_with('\\')).collect();
     value.to_owned()
@@ -129,7 +130,7 @@ fn quoted(chars: &mut Chars<'_>, syntax: &mut Syntax) -> Option<String> {
     let (mut value, mut is_first) = (String::new(), true);
     while chars.as_str().starts_with(|c: char| !c.is_whitespace()) {
         if !std::mem::take(&mut is_first) {
-            syntax.doubt = Some(JOINED);
+            syntax.warning = Some(JOINED);
         }
         match chars.next()? {
             '\'' => loop {
@@ -137,7 +138,7 @@ fn quoted(chars: &mut Chars<'_>, syntax: &mut Syntax) -> Option<String> {
                     '\'' => break,
                     c => {
                         if c == '\\' && chars.as_str().starts_with(['\\', '\'']) {
-                            syntax.doubt = Some(BACKSLASH);
+                            syntax.warning = Some(BACKSLASH);
                         }
                         value.push(c);
                     }
@@ -151,7 +152,7 @@ fn quoted(chars: &mut Chars<'_>, syntax: &mut Syntax) -> Option<String> {
                         if "abftv".contains(escaped) {
                             syntax.change = Some(ESCAPE);
                         } else if "\"\\$`'r".contains(escaped) {
-                            syntax.doubt = Some(BACKSLASH);
+                            syntax.warning = Some(BACKSLASH);
                         }
                         match escaped {
                             'n' => value.push('\n'),

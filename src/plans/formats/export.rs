@@ -92,7 +92,7 @@ fn config_map(namespace: &str, entries: &[Entry]) -> Result<String, String> {
                  _ - are allowed"
             ));
         }
-        data.add(key, ValueType::String, value).map_err(|unsayable| unsayable.why)?;
+        data.add(key, ValueType::String, value).map_err(|unrepresentable| unrepresentable.why)?;
     }
     let data: String = match entries {
         [] => " {}\n".to_owned(),

@@ -28,7 +28,7 @@ pub(super) fn leaves(from: &str, to: &Destination<'_>, parsed: &mut Parsed) -> R
             continue;
         }
         if let Some(leaf) = leaves.last_mut().filter(|_| indent_of_name.is_some_and(|of_name| indent > of_name)) {
-            (leaf.value, leaf.doubts) = (Err(CONTINUED.to_owned()), Vec::new());
+            (leaf.value, leaf.warnings) = (Err(CONTINUED.to_owned()), Vec::new());
             continue;
         }
         if let Some(header) = line.strip_prefix('[') {
@@ -46,13 +46,13 @@ pub(super) fn leaves(from: &str, to: &Destination<'_>, parsed: &mut Parsed) -> R
             continue;
         };
         indent_of_name = Some(indent);
-        let (value, doubt) = match section {
+        let (value, warning) = match section {
             Some(_) => value_of(written.trim()),
             None => (Err("its section is invalid".to_owned()), None),
         };
         let key = format!("{}{}", section.as_deref().unwrap_or("["), name.trim());
         let has_quotes = value.as_ref().is_ok_and(|value| value != written.trim());
-        let mut leaf = Leaf::text(number, key, value).doubted(doubt);
+        let mut leaf = Leaf::text(number, key, value).with_warning(warning);
         if !has_subsection {
             leaf.labels = label(&leaf.key, section.as_deref().unwrap_or_default(), to);
         }
@@ -119,12 +119,12 @@ pub(super) fn value_of(text: &str) -> (Result<String, String>, Option<&'static s
     if [" #", " ;", "\t#", "\t;"].iter().any(|sign| text.contains(sign)) {
         return (Err(COMMENT.to_owned()), None);
     }
-    let doubt = if text.contains(';') || text.starts_with('#') {
+    let warning = if text.contains(';') || text.starts_with('#') {
         Some("imported to the end of the line, but some programs read a comment: put the value in quotes")
     } else if text.contains('"') {
         Some("imported with the quotes, but PHP and Git remove them")
     } else {
         text.ends_with('\\').then_some("imported with the backslash, but some programs continue on the next line")
     };
-    (Ok(text.to_owned()), doubt)
+    (Ok(text.to_owned()), warning)
 }

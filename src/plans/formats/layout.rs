@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use confman_core::wire::{Entry, FileFormat, FileWriter, Unsayable, ValueType, Variables, nesting};
+use confman_core::wire::{Entry, FileFormat, FileWriter, Unrepresentable, ValueType, Variables, nesting};
 
 use super::keys::{self, Group};
 use super::nested::{self, Style};
@@ -62,7 +62,7 @@ impl Layout {
 
         let bytes: usize = entries.iter().map(|entry| entry.key.len() + entry.value.len()).sum();
         let max = BYTES.max(GROWTH_MAX * bytes);
-        let text = self.write(entries, max).map_err(|unsayable| unsayable.why)?;
+        let text = self.write(entries, max).map_err(|unrepresentable| unrepresentable.why)?;
         if text.len() > max {
             return Err(format!("the file would have more than {} MiB with nested or indexed keys", max >> 20));
         }
@@ -70,7 +70,7 @@ impl Layout {
     }
 
     /// Writes entries that are sorted by key. A text of more than `bytes_max` may be incomplete.
-    pub fn write(&self, entries: &[Entry], bytes_max: usize) -> Result<String, Unsayable> {
+    pub fn write(&self, entries: &[Entry], bytes_max: usize) -> Result<String, Unrepresentable> {
         let has_yaml_spelling = |entry| spelling::OF_YAML.iter().any(|name| spelling::label(entry, name).is_some());
         let divided = match self {
             Layout::Flat(FileFormat::Yaml) if entries.iter().any(has_yaml_spelling) => {
@@ -120,18 +120,18 @@ impl Layout {
             .map_err(|_| entries.iter().find_map(|it| self.refusal(it)).expect("only a value can fail"))
     }
 
-    fn refusal(&self, Entry { key, value_type, value, .. }: &Entry) -> Option<Unsayable> {
+    fn refusal(&self, Entry { key, value_type, value, .. }: &Entry) -> Option<Unrepresentable> {
         let written = match self {
             Layout::Toml(_) => toml::value(&mut String::new(), (*value_type, value)),
             _ => (Style::QUOTED.value)(&mut String::new(), (*value_type, value), 0),
         };
         written
             .err()
-            .map(|why| Unsayable { keys: vec![key.clone()], why: format!("the value of the key {key:?} {why}") })
+            .map(|why| Unrepresentable { keys: vec![key.clone()], why: format!("the value of the key {key:?} {why}") })
     }
 }
 
-fn indexed(entries: &[Entry], bytes_max: usize) -> Result<String, Unsayable> {
+fn indexed(entries: &[Entry], bytes_max: usize) -> Result<String, Unrepresentable> {
     let (mut file, mut sources) = (FileWriter::new(FileFormat::Properties), BTreeMap::new());
     for Entry { key, value_type, value, .. } in entries {
         // An error without a cause is the end of the space.
@@ -139,7 +139,7 @@ fn indexed(entries: &[Entry], bytes_max: usize) -> Result<String, Unsayable> {
             let Some((value_type, value)) = value else { return Ok(()) };
             if let Some(other) = sources.insert(name.to_owned(), key) {
                 let why = format!("the keys {other:?} and {key:?} would define the same property");
-                return Err(Some(Unsayable { keys: vec![other.clone(), key.clone()], why }));
+                return Err(Some(Unrepresentable { keys: vec![other.clone(), key.clone()], why }));
             }
             file.add(name, value_type, &value)?;
             if file.bytes() > bytes_max { Err(None) } else { Ok(()) }
@@ -158,7 +158,7 @@ fn indexed(entries: &[Entry], bytes_max: usize) -> Result<String, Unsayable> {
         match added {
             Ok(()) => {}
             Err(None) => break,
-            Err(Some(unsayable)) => return Err(unsayable),
+            Err(Some(unrepresentable)) => return Err(unrepresentable),
         }
     }
     Ok(file.finish())

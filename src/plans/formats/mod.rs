@@ -160,7 +160,7 @@ struct Leaf {
     /// The error says why the item cannot be an entry.
     value: Result<(ValueType, String), String>,
     labels: Option<Labels>,
-    doubts: Vec<Doubt>,
+    warnings: Vec<LeafWarning>,
     /// Tells it from another item with the same key, like `ConfigMap "orders"`.
     origin: Option<String>,
     fingerprint: Fingerprint,
@@ -168,7 +168,7 @@ struct Leaf {
 
 /// A warning about an item.
 #[derive(Clone, Copy, Debug)]
-struct Doubt {
+struct LeafWarning {
     line: usize,
     /// It does not repeat the value, which may be a secret.
     why: &'static str,
@@ -177,7 +177,7 @@ struct Doubt {
 
 impl Leaf {
     fn new(line: usize, key: String, value: Result<(ValueType, String), String>) -> Leaf {
-        Leaf { line, key, value, labels: None, doubts: Vec::new(), origin: None, fingerprint: Fingerprint::default() }
+        Leaf { line, key, value, labels: None, warnings: Vec::new(), origin: None, fingerprint: Fingerprint::default() }
     }
 
     fn text(line: usize, key: String, value: Result<String, String>) -> Leaf {
@@ -198,17 +198,17 @@ impl Leaf {
             Source::Yaml => is_null && key.contains('='),
             _ => false,
         };
-        self.doubted(is_odd.then_some("the name has unusual characters: check that this line is a setting"))
+        self.with_warning(is_odd.then_some("the name has unusual characters: check that this line is a setting"))
     }
 
-    fn doubted(mut self, why: Option<&'static str>) -> Leaf {
-        self.doubts.extend(why.map(|why| Doubt { line: self.line, why, changes_meaning: false }));
+    fn with_warning(mut self, why: Option<&'static str>) -> Leaf {
+        self.warnings.extend(why.map(|why| LeafWarning { line: self.line, why, changes_meaning: false }));
         self
     }
 
     /// Says why a program would get something else than from the file.
     fn changed(mut self, why: Option<&'static str>) -> Leaf {
-        self.doubts.extend(why.map(|why| Doubt { line: self.line, why, changes_meaning: true }));
+        self.warnings.extend(why.map(|why| LeafWarning { line: self.line, why, changes_meaning: true }));
         self
     }
 }
@@ -299,11 +299,11 @@ fn read_as(source: Source, name: Option<&Path>, text: &str, to: &Destination<'_>
     let is_flat = matches!(source, Source::Yaml | Source::Json) && parsed.settings.is_none() && !parsed.is_nested;
     let keeps_fingerprints = leaves.len() <= round_trip::ENTRIES_MAX;
     let mut items = Vec::with_capacity(leaves.len());
-    for Leaf { line: number, key, value, mut labels, doubts, origin, fingerprint } in
+    for Leaf { line: number, key, value, mut labels, warnings, origin, fingerprint } in
         leaves.into_iter().map(|leaf| leaf.unless_mistyped(source))
     {
         let key = format!("{}{key}", to.prefix);
-        for Doubt { line, why, changes_meaning } in doubts {
+        for LeafWarning { line, why, changes_meaning } in warnings {
             let list = if changes_meaning { &mut parsed.changes } else { &mut parsed.warnings };
             list.add(line, format!("{key:?}: {why}"));
         }

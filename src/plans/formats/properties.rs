@@ -54,7 +54,7 @@ pub(super) fn documents(from: &str, budget: &mut Budget) -> Result<Vec<Vec<Leaf>
             None => Leaf::text(number, key.to_owned(), Err(invalid())),
         };
         let warning = leaf.key.ends_with("[]").then_some(SHORT_LIST);
-        leaves.push(budget.admit(leaf.doubted(warning))?);
+        leaves.push(budget.admit(leaf.with_warning(warning))?);
     }
     documents.push(leaves);
     Ok(documents)

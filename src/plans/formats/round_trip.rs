@@ -46,13 +46,13 @@ pub(crate) struct Comparison {
     /// The names, types and values that change. No message quotes a value.
     pub changes: Problems,
     /// The values that keep their meaning, in a notation that some programs read differently.
-    pub doubts: Problems,
+    pub warnings: Problems,
     pub loses_order: bool,
 }
 
 impl Comparison {
     fn faults(&self) -> (usize, usize) {
-        (self.changes.count(), self.doubts.count())
+        (self.changes.count(), self.warnings.count())
     }
 }
 
@@ -105,7 +105,9 @@ impl Original {
 
     fn write_and_read(&self, writer: &Writer, entries: &[Entry]) -> Result<Written, String> {
         let text = match writer {
-            Writer::Layout(layout) => layout.write(entries, WRITTEN_BYTES_MAX).map_err(|unsayable| unsayable.why)?,
+            Writer::Layout(layout) => {
+                layout.write(entries, WRITTEN_BYTES_MAX).map_err(|unrepresentable| unrepresentable.why)?
+            }
             Writer::Ini => ini_writer::write(entries, &self.separator)?,
             Writer::Environment => return environment(entries),
         };
@@ -142,7 +144,7 @@ impl Original {
         let mut comparison = Comparison {
             writer: writer.clone(),
             changes: Problems::default(),
-            doubts: Problems::default(),
+            warnings: Problems::default(),
             loses_order: false,
         };
         let mut last_position = 0;
@@ -167,7 +169,7 @@ impl Original {
                 }
             } else if new.is_ambiguous && !old.is_ambiguous {
                 let why = "it would come back in a notation that shells, Node and python-dotenv read differently";
-                comparison.doubts.add(*line, format!("{key:?}: {why}"));
+                comparison.warnings.add(*line, format!("{key:?}: {why}"));
             }
             comparison.loses_order |= *position < last_position || (new.value == old.value && new.order != old.order);
             last_position = *position;

@@ -92,7 +92,7 @@ pub(super) fn of_yaml(node: &Node) -> Option<&'static str> {
 
 /// Whether some programs read a plain scalar of YAML as something else than its entry.
 fn is_changed_by_quotes(text: &str) -> bool {
-    dialect::doubt(text).is_some() || ruby::is_symbol(text) || erb::is_changed_by_quotes(text, true)
+    dialect::ambiguity(text).is_some() || ruby::is_symbol(text) || erb::is_changed_by_quotes(text, true)
 }
 
 /// Respells the scalars that only YAML 1.1 knows and that have one sensible reading: `no` becomes `false`, and `1_000`

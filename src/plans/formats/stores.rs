@@ -76,8 +76,8 @@ fn is_folder(leaf: &Leaf) -> bool {
 pub(super) fn consul(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreadable> {
     let leaf = |pair: Pair<'_>| {
         let value = pair.value().unwrap_or(Ok(String::new())).and_then(|value| decoded(&value));
-        let doubt = (number(&pair.members, "flags") != 0).then_some("its flags are left out");
-        Leaf::text(pair.line, pair.key, value).changed(doubt)
+        let warning = (number(&pair.members, "flags") != 0).then_some("its flags are left out");
+        Leaf::text(pair.line, pair.key, value).changed(warning)
     };
     Ok(pairs(from, json::document(from)?, parsed)?.into_iter().map(leaf).filter(|leaf| !is_folder(leaf)).collect())
 }
@@ -103,9 +103,9 @@ pub(super) fn etcd(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreada
             None => Ok(String::new()),
             Some(value) => value.and_then(|value| decoded(&value)),
         };
-        let is_doubtful = !has_values && !is_keys_only;
+        let may_lack_value = !has_values && !is_keys_only;
         Leaf::text(pair.line, key, value)
-            .changed(is_doubtful.then_some("imported as empty: with --keys-only, etcdctl leaves out the value"))
+            .changed(may_lack_value.then_some("imported as empty: with --keys-only, etcdctl leaves out the value"))
             .changed((number(&pair.members, "lease") != 0).then_some("its lease is left out: the entry never expires"))
     };
     Ok(pairs.into_iter().map(leaf).filter(|leaf| !is_folder(leaf)).collect())
@@ -141,7 +141,7 @@ fn azure_leaf(pair: &Pair<'_>, label: Option<String>) -> Leaf {
     let value_type = if is_json { ValueType::Json } else { ValueType::String };
     let mut leaf = Leaf::new(*line, key.clone(), value.map(|value| (value_type, value)))
         .changed(media_type.contains("keyvaultref").then_some("the reference to Key Vault is imported, not the secret"))
-        .doubted(members.get("locked").filter(|it| it.get() == "true").map(|_| "its lock is left out"));
+        .with_warning(members.get("locked").filter(|it| it.get() == "true").map(|_| "its lock is left out"));
     leaf.origin = Some(label.as_ref().map_or("no label".to_owned(), |label| format!("label {:?}", clipped(label))));
     let is_implied = content_type.is_empty() || (is_json && content_type == "application/json");
     let own = [(AZURE_LABEL, label), (AZURE_CONTENT_TYPE, (!is_implied).then_some(content_type))];
@@ -157,5 +157,7 @@ fn azure_leaf(pair: &Pair<'_>, label: Option<String>) -> Leaf {
         }
     }
     leaf.labels = Some(labels).filter(|labels| !labels.is_empty());
-    leaf.doubted((!is_complete).then_some("left out a label, content type or tag that breaks the rules for labels"))
+    leaf.with_warning(
+        (!is_complete).then_some("left out a label, content type or tag that breaks the rules for labels"),
+    )
 }

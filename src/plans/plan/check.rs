@@ -41,8 +41,8 @@ pub async fn read_and_check<S: Source>(
 ) -> Result<Vec<PlanNote>, S::Error> {
     let written: BTreeSet<String> = ops.iter().map(|op| op.name().0.to_owned()).collect();
     let mut state = make::list(source, written.clone()).await?;
-    let heirs = written.iter().flat_map(|namespace| state.family.heirs(namespace)).map(str::to_owned);
-    let affected = heirs.chain(written.iter().cloned()).collect();
+    let descendants = written.iter().flat_map(|namespace| state.family.descendants(namespace)).map(str::to_owned);
+    let affected = descendants.chain(written.iter().cloned()).collect();
     make::load(source, &mut state, affected).await?;
     let (mut warnings, outline) = check_in(state, ops, secrets);
     if !outline.is_empty() {

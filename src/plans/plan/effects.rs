@@ -156,13 +156,13 @@ impl Plan {
         stored.chain(self.steps_of(namespace).map(|step| step.key.as_str()))
     }
 
-    /// The heirs in which an effect shows, in byte order.
+    /// The descendants in which an effect shows, in byte order.
     pub fn reached<'a>(&'a self, effect: Effect<'a>) -> impl Iterator<Item = &'a str> {
         let Effect { namespace, key, .. } = effect;
-        self.heirs[namespace].iter().map(String::as_str).filter(move |heir| match effect.step {
-            Some(Step { new: Some(_), .. }) => self.after(heir, key) == effect.after,
-            Some(_) => self.before(heir, key) == effect.before,
-            None => self.after(heir, key) == effect.after && self.before(heir, key) != effect.after,
+        self.descendants[namespace].iter().map(String::as_str).filter(move |descendant| match effect.step {
+            Some(Step { new: Some(_), .. }) => self.after(descendant, key) == effect.after,
+            Some(_) => self.before(descendant, key) == effect.before,
+            None => self.after(descendant, key) == effect.after && self.before(descendant, key) != effect.after,
         })
     }
 
@@ -174,11 +174,11 @@ impl Plan {
     /// The namespaces whose effective entries may change.
     pub(super) fn affected(&self) -> BTreeSet<&str> {
         let changed = self.namespaces();
-        let heirs = changed.iter().flat_map(|namespace| self.family.heirs(namespace));
-        heirs.chain(changed.iter().copied()).collect()
+        let descendants = changed.iter().flat_map(|namespace| self.family.descendants(namespace));
+        descendants.chain(changed.iter().copied()).collect()
     }
 
-    pub(super) fn unread_heirs(&self) -> Vec<String> {
+    pub(super) fn unread_descendants(&self) -> Vec<String> {
         let is_unread = |namespace: &&str| !self.changes(namespace) && !self.state.stored.contains_key(*namespace);
         self.affected().into_iter().filter(is_unread).map(str::to_owned).collect()
     }
@@ -207,7 +207,7 @@ impl Plan {
     }
 
     /// About the size of [`Plan::into_wire`] as JSON. `None` if that exceeds `max`: steps repeat inherited values and the
-    /// names of heirs, so it can be far larger than all that the plan has read.
+    /// names of descendants, so it can be far larger than all that the plan has read.
     #[cfg(feature = "node")]
     pub fn json_bytes(&self, max: usize) -> Option<usize> {
         fn bytes(part: &impl serde::Serialize) -> usize {

@@ -23,7 +23,7 @@ impl Excerpt {
     pub fn of_family(mut namespaces: Vec<Namespace>, written: &BTreeSet<&str>) -> Excerpt {
         let mut family = Family::default();
         namespaces.iter().for_each(|namespace| family.set(&namespace.path, namespace.parents.clone()));
-        let affected = written.iter().flat_map(|path| family.heirs(path)).chain(written.iter().copied());
+        let affected = written.iter().flat_map(|path| family.descendants(path)).chain(written.iter().copied());
         let needed = BTreeSet::from_iter(affected.flat_map(|path| family.lineage(path)));
         namespaces.retain(|namespace| needed.contains(namespace.path.as_str()));
         Excerpt { namespaces, ..Excerpt::default() }

@@ -59,7 +59,7 @@ impl Family {
     }
 
     /// The descendants of a namespace, in byte order.
-    pub fn heirs<'a>(&'a self, namespace: &'a str) -> Vec<&'a str> {
+    pub fn descendants<'a>(&'a self, namespace: &'a str) -> Vec<&'a str> {
         let mut all = walk(namespace, |it| linked(&self.children, it).collect()).split_off(1);
         all.sort_unstable();
         all

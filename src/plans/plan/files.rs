@@ -14,7 +14,7 @@ use super::nesting::Nesting;
 use super::round_trip::Check;
 use super::state::State;
 use super::types::{Overridden, Typing, is_null};
-use super::{Settings, Step, Wanted, general_note, is_unchanged, kind, note, wishes};
+use super::{Settings, Step, Wanted, general_note, goals, is_unchanged, kind, note};
 use crate::formats::round_trip::{self, Original};
 use crate::formats::spelling::Spelling;
 use crate::formats::{self, Destination, Line, Parsed, Problems, Source, Unreadable, existing, shell_word};
@@ -371,7 +371,7 @@ impl File {
                         format!("the entry has the type {name}, and the value does not parse as that. {remedy}"),
                     ))
                 } else {
-                    is_new.then(|| wishes::check_new(&new).err()).flatten().map(|why| (kind::INVALID, why))
+                    is_new.then(|| goals::check_new(&new).err()).flatten().map(|why| (kind::INVALID, why))
                 };
             let step = Step { namespace, key, new: Some(new), line: Some(number), origin: None, is_unread: false };
             match problem {
@@ -463,7 +463,7 @@ pub(super) fn wanted(state: &State, files: Vec<File>) -> Wanted {
             check.spellings = wanted.spellings.get(&check.namespace).cloned().unwrap_or_default();
             check.run(state, &wanted.steps[first_step..], &mut wanted.notes);
         }
-        // A line whose value is refused has no way back.
+        // A line whose value is refused makes no round trip.
         let invalid = wanted.notes.problems[before..].iter().filter(|problem| problem.kind == kind::INVALID);
         let refused_lines: BTreeSet<usize> = invalid.filter_map(|problem| problem.line).collect();
         let mut warnings = wanted.notes.warnings.split_off(first_warning);

@@ -22,9 +22,9 @@ pub const CREDENTIAL: &str = "credential";
 pub const POSSIBLE_CREDENTIAL: &str = "possible-credential";
 pub const OLD_VALUES: &str = "old-values";
 pub const UNKNOWN_PARENT: &str = "unknown-parent";
-pub const UNKNOWN_HEIRS: &str = "unknown-heirs";
+pub const UNKNOWN_DESCENDANTS: &str = "unknown-heirs";
 /// Only nodes of version 0.6.0 send it.
-pub const UNREADABLE_HEIRS: &str = "unreadable-heirs";
+pub const UNREADABLE_DESCENDANTS: &str = "unreadable-heirs";
 pub const STOPS_INSTANCES: &str = "stops-instances";
 pub const UNKNOWN_INSTANCES: &str = "unknown-instances";
 pub const CHANGES_MEANING: &str = "changes-meaning";
@@ -79,8 +79,8 @@ const WARNINGS: &[(&str, Severity)] = &[
     (POSSIBLE_CREDENTIAL, Severity::Deniable),
     (UNRESOLVED_REFERENCE, Severity::Deniable),
     (ROUND_TRIP, Severity::Deniable),
-    (UNKNOWN_HEIRS, Severity::Deniable),
-    (UNREADABLE_HEIRS, Severity::Deniable),
+    (UNKNOWN_DESCENDANTS, Severity::Deniable),
+    (UNREADABLE_DESCENDANTS, Severity::Deniable),
     (NEW_NAMESPACE, Severity::Advisory),
     (SECRET_REFERENCE, Severity::Advisory),
     (DISARMS_REVERT, Severity::Advisory),

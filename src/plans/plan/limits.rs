@@ -49,7 +49,7 @@ impl Plan {
     pub fn policy_prefixes(&self) -> BTreeMap<&str, BTreeSet<&str>> {
         let mut prefixes = BTreeMap::<&str, BTreeSet<&str>>::new();
         for written in self.by_key.keys() {
-            for namespace in self.heirs[written].iter().chain([written]) {
+            for namespace in self.descendants[written].iter().chain([written]) {
                 for end in namespace.match_indices('/').map(|(at, _)| at).chain([namespace.len()]) {
                     prefixes.entry(&namespace[..end]).or_default().insert(written);
                 }

@@ -1,4 +1,4 @@
-//! Reads what a wish needs, and makes its plan.
+//! Reads what a goal needs, and makes its plan.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use confman_core::wire::{
 use futures_util::future::try_join_all;
 
 use super::state::{State, Stored};
-use super::{Events, Pace, Plan, Revert, Wanted, kind, revert, wishes};
+use super::{Events, Pace, Plan, Revert, Wanted, goals, kind, revert};
 
 /// The number of namespaces that are read at the same time.
 const READS_MAX: usize = 8;
@@ -89,7 +89,7 @@ pub struct Listed {
 }
 
 /// What somebody wants. The first member is the namespace to change.
-pub enum Wish {
+pub enum Goal {
     #[cfg(feature = "node")]
     Files(Vec<super::File>),
     Edits(String, Vec<PlanEdit>),
@@ -119,12 +119,12 @@ impl<E> From<E> for Unplanned<E> {
     }
 }
 
-/// Makes the plan of a wish.
-pub async fn make<S: Source>(source: &S, wish: Wish, pace: Pace) -> Result<Plan, Unplanned<S::Error>> {
-    let (state, wanted) = want(source, wish).await?;
+/// Makes the plan of a goal.
+pub async fn make<S: Source>(source: &S, goal: Goal, pace: Pace) -> Result<Plan, Unplanned<S::Error>> {
+    let (state, wanted) = want(source, goal).await?;
     let mut plan = source.compute(move || Plan::new(state, wanted, pace).with_secret_overrides()).await;
     source.begin_descendants();
-    for part in plan.unread_heirs().chunks(READS_MAX) {
+    for part in plan.unread_descendants().chunks(READS_MAX) {
         match load(source, &mut plan.state, part.to_vec()).await {
             Err(error) if S::is_over_budget(&error) => break,
             loaded => loaded?,
@@ -142,16 +142,16 @@ pub async fn make<S: Source>(source: &S, wish: Wish, pace: Pace) -> Result<Plan,
     Ok(plan)
 }
 
-impl Wish {
+impl Goal {
     /// The namespaces that it may change or copies from. Only its events tell those of a revert.
     fn namespaces(&self) -> BTreeSet<String> {
         match self {
             #[cfg(feature = "node")]
-            Wish::Files(files) => files.iter().flat_map(super::File::namespaces).map(str::to_owned).collect(),
-            Wish::Promotion(to, promotion) => [to.clone(), promotion.from.clone()].into(),
-            Wish::Edits(of, _) | Wish::Rollback(of, _) | Wish::Emptiness(of) | Wish::Removal(of) => [of.clone()].into(),
-            Wish::Parents(of, parents) => parents.iter().chain([of]).cloned().collect(),
-            Wish::Revert(_) => BTreeSet::new(),
+            Goal::Files(files) => files.iter().flat_map(super::File::namespaces).map(str::to_owned).collect(),
+            Goal::Promotion(to, promotion) => [to.clone(), promotion.from.clone()].into(),
+            Goal::Edits(of, _) | Goal::Rollback(of, _) | Goal::Emptiness(of) | Goal::Removal(of) => [of.clone()].into(),
+            Goal::Parents(of, parents) => parents.iter().chain([of]).cloned().collect(),
+            Goal::Revert(_) => BTreeSet::new(),
         }
     }
 }
@@ -176,49 +176,49 @@ pub(super) async fn list<S: Source>(source: &S, mut named: BTreeSet<String>) -> 
     Ok(state)
 }
 
-async fn want<S: Source>(source: &S, wish: Wish) -> Result<(State, Wanted), Unplanned<S::Error>> {
-    let mut state = list(source, wish.namespaces()).await?;
+async fn want<S: Source>(source: &S, goal: Goal) -> Result<(State, Wanted), Unplanned<S::Error>> {
+    let mut state = list(source, goal.namespaces()).await?;
     let must_exist = |state: &State, namespace: &String| match state.namespaces.contains_key(namespace) {
         true => Ok(()),
         false => Err(Unplanned::NoNamespace(namespace.clone())),
     };
-    let removed = if let Wish::Removal(namespace) = &wish { Some(namespace.clone()) } else { None };
-    let (mut state, wanted) = match wish {
+    let removed = if let Goal::Removal(namespace) = &goal { Some(namespace.clone()) } else { None };
+    let (mut state, wanted) = match goal {
         #[cfg(feature = "node")]
-        Wish::Files(files) => return Ok(want_files(source, state, files).await?),
-        Wish::Edits(namespace, edits) => {
+        Goal::Files(files) => return Ok(want_files(source, state, files).await?),
+        Goal::Edits(namespace, edits) => {
             load(source, &mut state, vec![namespace.clone()]).await?;
-            with(source, state, move |_| wishes::edits(&namespace, edits)).await
+            with(source, state, move |_| goals::edits(&namespace, edits)).await
         }
-        Wish::Promotion(to, promotion) => {
+        Goal::Promotion(to, promotion) => {
             load(source, &mut state, vec![promotion.from.clone(), to.clone()]).await?;
             // With `prune`, a typo would empty the other namespace.
             must_exist(&state, &promotion.from)?;
             let at = state.revision(&promotion.from).to_owned();
-            let (state, mut wanted) = with(source, state, move |state| wishes::promotion(state, &to, &promotion)).await;
+            let (state, mut wanted) = with(source, state, move |state| goals::promotion(state, &to, &promotion)).await;
             copy_secrets(source, &state, &mut wanted, &at).await?;
             (state, wanted)
         }
-        Wish::Rollback(namespace, rollback) => {
+        Goal::Rollback(namespace, rollback) => {
             let then = source.entries(&namespace, &rollback.to, false).await?;
             load(source, &mut state, vec![namespace.clone()]).await?;
             if then.entries.is_empty() {
                 must_exist(&state, &namespace)?;
             }
             let at = then.revision.clone();
-            let want = move |state: &State| wishes::rollback(state, &namespace, &Stored::from(then), &rollback);
+            let want = move |state: &State| goals::rollback(state, &namespace, &Stored::from(then), &rollback);
             let (state, mut wanted) = with(source, state, want).await;
             copy_secrets(source, &state, &mut wanted, &at).await?;
             (state, wanted)
         }
-        Wish::Revert(revert) => {
+        Goal::Revert(revert) => {
             let (state, wanted) = revert::wanted(source, &revert).await?;
             if wanted.notes.change.is_some() {
                 return Ok((state, wanted));
             }
             (state, wanted)
         }
-        Wish::Parents(namespace, parents) => {
+        Goal::Parents(namespace, parents) => {
             let mut needed = vec![namespace.clone()];
             for parent in &parents {
                 if find(source, &mut state, parent).await? {
@@ -229,10 +229,10 @@ async fn want<S: Source>(source: &S, wish: Wish) -> Result<(State, Wanted), Unpl
             let old = state.namespaces.get(&namespace).map(Settings::from).unwrap_or_default();
             (state, Wanted { settings: [(namespace, Settings { parents, ..old })].into(), ..Wanted::default() })
         }
-        Wish::Emptiness(namespace) | Wish::Removal(namespace) => {
+        Goal::Emptiness(namespace) | Goal::Removal(namespace) => {
             load(source, &mut state, vec![namespace.clone()]).await?;
             must_exist(&state, &namespace)?;
-            with(source, state, move |state| wishes::emptiness(state, &namespace)).await
+            with(source, state, move |state| goals::emptiness(state, &namespace)).await
         }
     };
     let sets = wanted.steps.iter().filter(|step| step.new.is_some());

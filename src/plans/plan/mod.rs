@@ -8,9 +8,9 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `make.rs` | reads what a wish needs |
+//! | `make.rs` | reads what a goal needs |
 //! | `state.rs`, `family.rs` | what is: entries, and parents |
-//! | `files.rs`, `wishes.rs` | what files want; what edits, promotions and rollbacks want |
+//! | `files.rs`, `goals.rs` | what files want; what edits, promotions and rollbacks want |
 //! | `inherited.rs` | the items of a file that only repeat inherited entries |
 //! | `revert/` | what a revert wants |
 //! | `nesting.rs` | the label `nested.joined` of steps |
@@ -43,6 +43,7 @@ mod exposure;
 mod family;
 #[cfg(feature = "node")]
 mod files;
+mod goals;
 mod guards;
 #[cfg(feature = "node")]
 mod inherited;
@@ -67,7 +68,6 @@ mod state;
 pub mod testing;
 mod types;
 mod warnings;
-mod wishes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -86,7 +86,7 @@ use self::family::Family;
 pub use self::family::is_within;
 #[cfg(feature = "node")]
 pub use self::files::{File, FileOptions};
-pub use self::make::{Listed, Source, Unplanned, Wish, make};
+pub use self::make::{Goal, Listed, Source, Unplanned, make};
 #[cfg(feature = "node")]
 pub use self::reach::{IN_HIDDEN_DESCENDANT, Reach};
 pub use self::revert::{Events, Revert, writes_entry};
@@ -103,8 +103,8 @@ pub struct Plan {
     pub steps: Vec<Step>,
     /// The indexes of the steps of each namespace, in the order of their keys.
     by_key: BTreeMap<String, Vec<usize>>,
-    /// The heirs that each changed namespace has afterwards.
-    heirs: BTreeMap<String, Vec<String>>,
+    /// The descendants that each changed namespace has afterwards.
+    descendants: BTreeMap<String, Vec<String>>,
     /// The settings that change, or that create their namespace.
     pub settings: BTreeMap<String, Settings>,
     pub notes: Notes,
@@ -160,14 +160,14 @@ pub struct Notes {
     pub round_trip: Option<round_trip::RoundTrip>,
 }
 
-/// What a wish wants, before it is compared with what is.
+/// What a goal wants, before it is compared with what is.
 #[derive(Default)]
 struct Wanted {
     steps: Vec<Step>,
     settings: BTreeMap<String, Settings>,
     /// The namespace that is deleted after the plan, and then inherits nothing.
     removed: Option<String>,
-    /// The namespaces in which the wish decides how keys are nested.
+    /// The namespaces in which the goal decides how keys are nested.
     nesting: BTreeMap<String, nesting::Nesting>,
     /// How files spell the values of steps, by namespace and key.
     #[cfg(feature = "node")]
@@ -217,7 +217,7 @@ pub fn is_unchanged(old: &Entry, new: &NewValue) -> bool {
 }
 
 impl Plan {
-    /// Keeps what changes something. The warnings follow when the heirs are read.
+    /// Keeps what changes something. The warnings follow when the descendants are read.
     fn new(state: State, wanted: Wanted, pace: Pace) -> Plan {
         let wanted = overrides::with_kept_types(&state, wanted);
         let Wanted { steps: wanted, mut settings, removed, mut notes, .. } = nesting::labelled(&state, wanted);
@@ -261,9 +261,10 @@ impl Plan {
         let mut family = state.family.clone();
         settings.iter().for_each(|(namespace, new)| family.set(namespace, new.parents.clone()));
         removed.iter().for_each(|namespace| family.set(namespace, Vec::new()));
-        let heirs_of = |namespace| family.heirs(namespace).into_iter().map(str::to_owned).collect();
-        let heirs = by_key.keys().chain(settings.keys()).chain(&removed).map(|it| (it.clone(), heirs_of(it))).collect();
-        let mut plan = Plan { state, family, steps, by_key, heirs, settings, notes, pace };
+        let descendants_of = |namespace| family.descendants(namespace).into_iter().map(str::to_owned).collect();
+        let descendants =
+            by_key.keys().chain(settings.keys()).chain(&removed).map(|it| (it.clone(), descendants_of(it))).collect();
+        let mut plan = Plan { state, family, steps, by_key, descendants, settings, notes, pace };
         plan.notes.problems.extend(plan.refused_parents());
         plan
     }

@@ -1,7 +1,7 @@
 //! The label `nested.joined` in steps. A node derives it for each write that does not name it (`model/nesting/`).
 //!
 //! So a step keeps the label of the entry that it replaces or overrides: otherwise each plan would try to remove it.
-//! A wish that means other names states them, wherever a node might derive a label.
+//! A goal that means other names states them, wherever a node might derive a label.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +14,7 @@ use super::family::Family;
 use super::state::State;
 use super::{Step, Wanted, is_unchanged};
 
-/// A wish that decides the names of its keys, also by the absence of a label.
+/// A goal that decides the names of its keys, also by the absence of a label.
 pub(super) struct Nesting {
     /// The separator of a nested file. A file has no other labels, so the entries keep theirs.
     pub separator: Option<String>,

@@ -61,7 +61,7 @@ impl Plan {
         for (namespace, key) in unchanged {
             outlines.of(&namespace).rewritten_keys.push(key);
         }
-        for namespace in self.heirs.keys().filter(|namespace| self.changes_parents(namespace)) {
+        for namespace in self.descendants.keys().filter(|namespace| self.changes_parents(namespace)) {
             outlines.of(namespace).parents = Some(self.family.parents(namespace).to_vec());
         }
         outlines.0.into_values().collect()

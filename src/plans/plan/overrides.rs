@@ -4,7 +4,7 @@
 
 use super::family::Family;
 use super::state::State;
-use super::{Plan, Step, Wanted, kind, wishes};
+use super::{Plan, Step, Wanted, goals, kind};
 
 /// Gives each value without a type that of its entry. A value that does not fit is a problem.
 pub(super) fn with_kept_types(state: &State, mut wanted: Wanted) -> Wanted {
@@ -18,7 +18,7 @@ pub(super) fn with_kept_types(state: &State, mut wanted: Wanted) -> Wanted {
         let of_entry = state.effective(&step.namespace, &step.key).map(|entry| entry.value_type);
         let Some(kept) = of_entry.or(of_member) else { return true };
         new.value_type = kept;
-        if wishes::check_new(new).is_ok() {
+        if goals::check_new(new).is_ok() {
             return true;
         }
         let name = kept.as_str();

@@ -52,7 +52,7 @@ impl Reach {
             parents.take_if(|new| new.iter().any(|path| !old.contains(path) && !allows(&grants, Role::Reader, path)));
             needed.push(namespace.clone());
             needed.extend(parents.iter().flatten().cloned());
-            needed.extend(state.family.heirs(namespace).into_iter().map(str::to_owned));
+            needed.extend(state.family.descendants(namespace).into_iter().map(str::to_owned));
         }
         load(source, &mut state, needed).await?;
         Ok(source.compute(move || Reach::new(state, outlines, &grants)).await)
@@ -67,7 +67,7 @@ impl Reach {
             readable.set(namespace, Vec::new());
         }
         let changed = plan.namespaces();
-        let descendants = changed.iter().flat_map(|namespace| readable.heirs(namespace));
+        let descendants = changed.iter().flat_map(|namespace| readable.descendants(namespace));
         let visible: BTreeSet<String> = descendants.chain(changed.iter().copied()).map(str::to_owned).collect();
         let hidden = reached.into_iter().filter(|namespace| may_write && !visible.contains(*namespace));
         let hidden = hidden.map(str::to_owned).collect();

@@ -18,7 +18,7 @@ pub struct RoundTrip {
     pub has_secrets: bool,
 }
 
-/// A file whose way back is checked once its steps are known.
+/// A file whose round trip is checked once its steps are known.
 pub(super) struct Check {
     pub namespace: String,
     /// `None` if the file is too large.
@@ -38,13 +38,13 @@ impl Check {
         let (mut original, mut entries) = match (self.original.take(), self.exported(state, steps, has_secrets)) {
             (_, Some(entries)) if entries.is_empty() => return,
             (Some(original), Some(entries)) => (original, entries),
-            _ => return self.inform(format!("the way back was not tried: {TOO_LARGE}"), notes),
+            _ => return self.inform(format!("the round trip was not tried: {TOO_LARGE}"), notes),
         };
         original.retain(|key| entries.binary_search_by_key(&key, |entry| &entry.key).is_ok());
         let loss = match original.check(&entries) {
             Ok(comparison) => {
                 self.warn(kind::CHANGES_MEANING, &comparison.changes, notes);
-                self.warn(kind::ROUND_TRIP, &comparison.doubts, notes);
+                self.warn(kind::ROUND_TRIP, &comparison.warnings, notes);
                 notes.round_trip = Some(RoundTrip { writer: comparison.writer, has_secrets });
                 self.unstored_parts.extend(comparison.loses_order.then_some("the order of its settings"));
                 if self.unstored_parts.is_empty() {

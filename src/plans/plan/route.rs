@@ -20,7 +20,7 @@ const STEP_BYTES: usize = 192;
 pub enum Pace {
     /// In as few transactions as possible. Each fails if one of its entries has changed since the plan.
     Atomic,
-    /// In small transactions, in the order of the wish. Sets overwrite. An entry that has changed is not deleted.
+    /// In small transactions, in the order of the goal. Sets overwrite. An entry that has changed is not deleted.
     Stream,
 }
 
@@ -153,7 +153,7 @@ impl Plan {
         }
     }
 
-    /// Whether a namespace or an heir would miss a key until a reviewed namespace has it.
+    /// Whether a namespace or a descendant would miss a key until a reviewed namespace has it.
     fn is_awaited(&self, namespace: &str, key: &str, reviewed: &BTreeSet<&str>) -> bool {
         if reviewed.is_empty() {
             return false;
@@ -162,7 +162,7 @@ impl Plan {
             let source = self.after(viewer, key).map(|seen| seen.source);
             source.is_some_and(|source| reviewed.contains(source) && self.state.own(source, key).is_none())
         };
-        is_awaited(namespace) || self.state.family.heirs(namespace).into_iter().any(is_awaited)
+        is_awaited(namespace) || self.state.family.descendants(namespace).into_iter().any(is_awaited)
     }
 
     /// The settings to write before the entries, and those to write after them. A namespace that exchanges parents has

@@ -17,7 +17,7 @@ impl Plan {
             found.extend(self.effects_of_parents(namespace).iter().filter_map(type_change));
         }
         let mut affected = Vec::from_iter(self.affected().into_iter().filter(|it| self.state.stored.contains_key(*it)));
-        // A warning names the first namespace that has its cause, so an heir comes last.
+        // A warning names the first namespace that has its cause, so a descendant comes last.
         affected.sort_by_key(|namespace| !self.changes(namespace));
         let overrides = [self.overridden_secrets(&affected), self.overridden_members()].concat();
         // One warning says enough.
@@ -28,7 +28,7 @@ impl Plan {
         found.retain(|note| !is_of_credential(note) || !named.contains(&(&note.namespace, &note.key)));
         found.extend(overrides);
         found.extend(self.displaced_secrets(&affected));
-        found.extend(self.types_of_heirs(&affected));
+        found.extend(self.types_of_descendants(&affected));
         for namespace in &self.notes.with_credentials {
             if self.steps_of(namespace).any(|step| step.new.as_ref().is_some_and(|new| new.secret != Some(true))) {
                 found.push(note(
@@ -44,7 +44,7 @@ impl Plan {
         found.extend(self.broken_references(&affected));
         found.extend(self.by_key.keys().flat_map(|namespace| self.replaced_keys(namespace)));
         found.extend(self.unknown_parents());
-        found.extend(self.unknown_heirs());
+        found.extend(self.unknown_descendants());
         self.notes.warnings.append(&mut found);
         self.notes.warnings.iter_mut().for_each(|warning| warning.stops = kind::stops(&warning.kind));
         // Most files have this note, so it comes after what needs attention.
@@ -53,8 +53,8 @@ impl Plan {
     }
 
     /// Says that warnings may be missing, because the plan has not read all descendants.
-    fn unknown_heirs(&self) -> Option<PlanNote> {
-        let unread = self.unread_heirs().len();
+    fn unknown_descendants(&self) -> Option<PlanNote> {
+        let unread = self.unread_descendants().len();
         if unread == 0 {
             return None;
         }
@@ -62,30 +62,34 @@ impl Plan {
         let checked = all - unread;
         let why =
             format!("the plan reaches {all} descendants, of which {checked} were checked. The commands check all");
-        Some(general_note(kind::UNKNOWN_HEIRS, why))
+        Some(general_note(kind::UNKNOWN_DESCENDANTS, why))
     }
 
-    /// The types that change only for an heir, because it has the key from another parent before or afterwards.
-    fn types_of_heirs(&self, affected: &[&str]) -> Vec<PlanNote> {
+    /// The types that change only for a descendant, because it has the key from another parent before or afterwards.
+    fn types_of_descendants(&self, affected: &[&str]) -> Vec<PlanNote> {
         let mut found = BTreeMap::new();
         let mut contested = None;
-        for heir in affected {
-            let lineage = self.family.lineage(heir);
+        for descendant in affected {
+            let lineage = self.family.lineage(descendant);
             if lineage.iter().all(|namespace| self.family.parents(namespace).len() < 2) {
                 continue;
             }
             let contested = contested.get_or_insert_with(|| self.contested_steps());
             for step in lineage[1..].iter().filter_map(|source| contested.get(source)).flatten() {
                 let (key, own) = (&step.key, self.effect(step));
-                let effect =
-                    Effect { namespace: heir, before: self.before(heir, key), after: self.after(heir, key), ..own };
+                let effect = Effect {
+                    namespace: descendant,
+                    before: self.before(descendant, key),
+                    after: self.after(descendant, key),
+                    ..own
+                };
                 let shows = effect.before.iter().chain(&effect.after).any(|seen| seen.source == step.namespace);
                 if let Some(PlanNote { message, .. }) =
                     type_change(&effect).filter(|_| shows && type_change(&own).is_none())
                 {
                     found
                         .entry((&step.namespace, key))
-                        .or_insert(step.note(kind::TYPE_CHANGE, format!("{message} for {heir}")));
+                        .or_insert(step.note(kind::TYPE_CHANGE, format!("{message} for {descendant}")));
                 }
             }
         }

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use confman_core::base::AlarmName;
-use confman_core::metrics::{Metrics, Trouble};
+use confman_core::metrics::{LocalAlarm, Metrics};
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpSocket;
 use tokio::time::{Instant, sleep_until, timeout_at};
@@ -39,7 +39,7 @@ impl Watchdog {
     /// Probes the server at `address` for ever. It must run on other threads than the server.
     pub async fn run(self, mut address: SocketAddr, metrics: Metrics) {
         let checked = self.clone();
-        metrics.register_check(move || checked.trouble());
+        metrics.register_check(move || checked.alarm());
         match address.ip() {
             IpAddr::V4(any) if any.is_unspecified() => address.set_ip(Ipv4Addr::LOCALHOST.into()),
             IpAddr::V6(any) if any.is_unspecified() => address.set_ip(Ipv6Addr::LOCALHOST.into()),
@@ -85,16 +85,16 @@ impl Watchdog {
         is_exhausted
     }
 
-    fn trouble(&self) -> Option<Trouble> {
+    fn alarm(&self) -> Option<LocalAlarm> {
         let state = self.state();
         if state.exhausted_at.is_some_and(|at| at.elapsed() < EXHAUSTED_FOR) {
             let detail = "has run out of file descriptors, and cannot accept connections. Raise its limit of open \
                           files (LimitNOFILE in systemd), or that of the machine (fs.file-max)";
-            return Some(Trouble::new(AlarmName::DescriptorsExhausted, detail));
+            return Some(LocalAlarm::new(AlarmName::DescriptorsExhausted, detail));
         }
         let detail = "accepts no connections on its HTTP port. Check the firewall and the load of its machine, or \
                       restart it";
-        (state.can_probe && state.missed > MISSED_MAX).then(|| Trouble::new(AlarmName::PortDead, detail))
+        (state.can_probe && state.missed > MISSED_MAX).then(|| LocalAlarm::new(AlarmName::PortDead, detail))
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -115,14 +115,14 @@ mod tests {
         let metrics = Metrics::default();
         tokio::spawn(watchdog.clone().run(listener.local_addr().unwrap(), metrics.clone()));
         tokio::time::sleep(PROBE_INTERVAL * (MISSED_MAX + 2)).await;
-        assert_eq!(metrics.troubles(), [], "no probe has ever arrived");
+        assert_eq!(metrics.alarms(), [], "no probe has ever arrived");
         let probe = watchdog.state().probe.unwrap();
         assert!(watchdog.is_probe(probe));
         watchdog.note_connection();
-        assert_eq!(metrics.troubles(), []);
+        assert_eq!(metrics.alarms(), []);
         tokio::time::sleep(PROBE_INTERVAL * (MISSED_MAX + 2)).await;
-        assert_eq!(metrics.troubles()[0].kind, "port-dead");
+        assert_eq!(metrics.alarms()[0].kind, "port-dead");
         watchdog.note_connection();
-        assert_eq!(metrics.troubles(), []);
+        assert_eq!(metrics.alarms(), []);
     }
 }

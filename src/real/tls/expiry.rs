@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use confman_core::base::AlarmName;
-use confman_core::metrics::{Metrics, Trouble};
+use confman_core::metrics::{LocalAlarm, Metrics};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use time::OffsetDateTime;
@@ -67,7 +67,7 @@ pub fn register_expiry_metrics(metrics: &Metrics, ports: Vec<PortTls>, provider_
         Vec::from_iter(ports.iter().flat_map(PortTls::expiries).chain(of_provider.map(|at| ("oidc-authority", at))))
     };
     let checked = all.clone();
-    metrics.register_check(move || trouble(&checked(), OffsetDateTime::now_utc()));
+    metrics.register_check(move || alarm(&checked(), OffsetDateTime::now_utc()));
     metrics.register(move |report| {
         report.gauges(
             "confman_certificate_expiry_timestamp_seconds",
@@ -77,9 +77,9 @@ pub fn register_expiry_metrics(metrics: &Metrics, ports: Vec<PortTls>, provider_
     });
 }
 
-fn trouble(expiries: &[(&str, OffsetDateTime)], now: OffsetDateTime) -> Option<Trouble> {
+fn alarm(expiries: &[(&str, OffsetDateTime)], now: OffsetDateTime) -> Option<LocalAlarm> {
     let mut ending = Vec::new();
-    // The certificate of a client is no trouble of the node.
+    // The certificate of a client is no alarm of the node.
     for (kind, at) in expiries.iter().filter(|(kind, _)| *kind != "client") {
         let (what, notice) = match kind.strip_suffix("-authority") {
             Some(kind) => (format!("{kind} certificate authority"), AUTHORITY_EXPIRES_SOON),
@@ -92,7 +92,7 @@ fn trouble(expiries: &[(&str, OffsetDateTime)], now: OffsetDateTime) -> Option<T
     }
     let detail =
         || format!("needs new certificates: {}. Renew them, or new connections fail: see /docs/tls", ending.join(", "));
-    (!ending.is_empty()).then(|| Trouble::new(AlarmName::CertificateExpires, detail()))
+    (!ending.is_empty()).then(|| LocalAlarm::new(AlarmName::CertificateExpires, detail()))
 }
 
 #[cfg(test)]
@@ -102,7 +102,7 @@ mod tests {
     #[test]
     fn an_authority_is_named_earlier_than_a_certificate() {
         let now = OffsetDateTime::UNIX_EPOCH;
-        let after = |kind, days| trouble(&[(kind, now + time::Duration::days(days))], now).map(|it| it.detail);
+        let after = |kind, days| alarm(&[(kind, now + time::Duration::days(days))], now).map(|it| it.detail);
         assert_eq!([after("peer-authority", 31), after("peer", 20), after("client", 1)], [None, None, None]);
         assert!(after("peer-authority", 20).unwrap().contains("peer certificate authority expires on 1970-01-21"));
         assert!(after("http", -1).unwrap().contains("http certificate has expired"));

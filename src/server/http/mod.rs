@@ -30,7 +30,7 @@ mod swagger;
 mod tests;
 
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -39,7 +39,7 @@ use axum::extract::Request;
 use axum::response::Response;
 use confman_core::base::RequestId;
 use confman_core::config::{ApiKey, FollowerWrites, IssuerConfig, MonitoringConfig, ProtocolsConfig, SignInConfig};
-use confman_core::host::{BoxFuture, Host, Rng};
+use confman_core::host::{BoxFuture, Host, SharedRng};
 use confman_core::metrics::Metrics;
 use confman_service::features::{Caller, Client, Journal, Reader, Services};
 use confman_service::oidc::IdentityProvider;
@@ -103,8 +103,8 @@ struct Inner {
     spring_watches: consul::SpringWatches,
     metrics: Metrics,
     requests: Arc<metrics::Requests>,
-    request_ids: Mutex<Rng>,
-    secrets: Mutex<Rng>,
+    request_ids: SharedRng,
+    secrets: SharedRng,
     new_key_waits: Semaphore,
     plans: Semaphore,
     checks: Arc<Semaphore>,
@@ -122,8 +122,8 @@ impl HttpState {
         let requests = Arc::new(metrics::Requests::new());
         let measured = requests.clone();
         metrics.register(move |report| measured.report(report));
-        let request_ids = Mutex::new(host.entropy.fork("request-id"));
-        let secrets = Mutex::new(host.entropy.fork("api-key"));
+        let request_ids = SharedRng::new(host.entropy.fork("request-id"));
+        let secrets = SharedRng::new(host.entropy.fork("api-key"));
         let keys = KeyRing::new(keys);
         let state = HttpState(
             Arc::new(Inner {
@@ -267,12 +267,11 @@ impl HttpState {
     }
 
     fn random_secret(&self) -> [u8; 32] {
-        self.0.secrets.lock().expect("no holder of this lock can panic").random()
+        self.0.secrets.lock().random()
     }
 
     fn new_request_id(&self) -> RequestId {
-        let mut rng = self.0.request_ids.lock().expect("no holder of this lock can panic");
-        RequestId::from_random(rng.random())
+        RequestId::from_random(self.0.request_ids.lock().random())
     }
 }
 

@@ -12,7 +12,7 @@ use axum::response::{IntoResponse, Response};
 use confman_core::base::RequestId;
 use confman_core::base::limits::limits;
 use confman_core::config::ApiKey;
-use confman_core::host::{BoxFuture, Host, Rng};
+use confman_core::host::{BoxFuture, Host, SharedRng};
 use confman_core::metrics::Metrics;
 use confman_core::wire::{Health, Slug};
 use futures_util::future::select;
@@ -44,7 +44,7 @@ struct Inner {
     host: Host,
     progress: Progress,
     metrics: OnceLock<MetricsOfStart>,
-    request_ids: std::sync::Mutex<Rng>,
+    request_ids: SharedRng,
 }
 
 struct MetricsOfStart {
@@ -63,7 +63,7 @@ impl MetricsOfStart {
 
 impl Entrance {
     pub fn new(host: &Host, progress: Progress) -> Entrance {
-        let request_ids = host.entropy.fork("request-id-starting").into();
+        let request_ids = SharedRng::new(host.entropy.fork("request-id-starting"));
         Entrance(Arc::new(Inner {
             node: SetOnce::new(),
             host: host.clone(),
@@ -113,9 +113,8 @@ async fn serve(inner: Arc<Inner>, request: Request) -> Result<Response, Infallib
         return node.clone().call(request).await;
     }
     let (method, uri) = (request.method().clone(), request.uri().clone());
-    let request_id = answer::given_id(request.headers()).unwrap_or_else(|| {
-        RequestId::from_random(rand::RngExt::random(&mut *inner.request_ids.lock().expect("no holder of this panics")))
-    });
+    let request_id = answer::given_id(request.headers())
+        .unwrap_or_else(|| RequestId::from_random(rand::RngExt::random(&mut *inner.request_ids.lock())));
     let reads = |path: &str| uri.path() == path && matches!(method, Method::GET | Method::HEAD);
     let mut response = if reads(HEALTH) {
         shape::json(StatusCode::OK, None, &Health { status: "healthy".to_owned() })

@@ -19,7 +19,7 @@ use confman_consensus::raft::{
     Member, MemberChange, MembershipRequest, ProbeError, RaftHandle, RaftStatus, Standing, probe, probe_at,
 };
 use confman_core::base::limits::limits;
-use confman_core::base::{AlarmName, LogId, Monotonic, NodeId, Raised, RaisedTroubles, Trouble};
+use confman_core::base::{AlarmName, LocalAlarm, LogId, Monotonic, NodeId, Raised, RaisedAlarms};
 use confman_core::config::MemberConfig;
 use confman_core::host::{Clock, Host};
 use futures_util::future::join_all;
@@ -42,6 +42,7 @@ pub(super) struct AddressBook {
     /// This node's addresses, from its configuration.
     pub own: Addresses,
     clock: Arc<dyn Clock>,
+    /// Handshakes read it and cannot wait for a message, so it has a lock.
     known: Mutex<Known>,
     /// Signals that a caller waits to be admitted. One signal is enough for all of them, so the capacity is 1.
     wake: mpsc::Sender<()>,
@@ -239,7 +240,7 @@ pub(super) struct AddressUpdater {
     pub raft: RaftHandle,
     pub address_book: Arc<AddressBook>,
     pub wakeups: mpsc::Receiver<()>,
-    pub troubles: RaisedTroubles,
+    pub alarms: RaisedAlarms,
 }
 
 impl AddressUpdater {
@@ -391,7 +392,7 @@ impl AddressUpdater {
         tracing::warn!(address, "this node cannot be reached at its peer.address: correct the setting");
         let detail =
             format!("cannot be reached at its new peer.address {address}. Correct the setting, and restart it");
-        self.troubles.raise(Trouble::new(AlarmName::AddressWrong, detail))
+        self.alarms.raise(LocalAlarm::new(AlarmName::AddressWrong, detail))
     }
 
     async fn is_reachable_at(&self, address: &str) -> bool {

@@ -9,7 +9,7 @@ use confman_consensus::raft::{self, RaftHandle, Staleness};
 use confman_core::base::limits::limits;
 use confman_core::base::{AlarmName, NodeId};
 use confman_core::host::{DiskWork, Host, Pace, Work};
-use confman_core::metrics::{Metrics, Subject, Trouble};
+use confman_core::metrics::{LocalAlarm, Metrics, Subject};
 use confman_storage::apply::ApplyHandle;
 use futures_util::FutureExt;
 use futures_util::future::join;
@@ -37,7 +37,7 @@ pub(super) struct Checks {
     apply: ApplyHandle,
     others: Replicas,
     reads: Pace,
-    /// The leaders to which only small frames pass.
+    /// The leaders to which only small frames pass. A check reads them and must not wait, hence the lock.
     narrow_links: Mutex<Vec<NodeId>>,
 }
 
@@ -68,7 +68,7 @@ impl Checks {
         self.others.all().iter().map(|other| other.raft.clone()).chain([self.raft.clone()]).collect()
     }
 
-    fn of_storage(&self) -> Vec<Trouble> {
+    fn of_storage(&self) -> Vec<LocalAlarm> {
         let status = self.raft.subscribe().borrow().clone();
         // On a full disk, the log and the store wait for space, so their times mean nothing.
         if status.storage_full {
@@ -77,13 +77,13 @@ impl Checks {
                  leads. Free some space, enlarge the disk, or keep less history",
                 status.disk_free >> 20
             );
-            return vec![Trouble::new(AlarmName::DiskFull, detail)];
+            return vec![LocalAlarm::new(AlarmName::DiskFull, detail)];
         }
         let replicas = self.replicas();
         let longest = |time: fn(&RaftHandle) -> Duration| replicas.iter().map(time).max().unwrap_or_default();
         let now = self.host.clock.now();
-        let mut troubles = Vec::new();
-        let mut add = |kind, what: String| troubles.push(Trouble::new(kind, format!("{what}. {CHECK_DISK}")));
+        let mut alarms = Vec::new();
+        let mut add = |kind, what: String| alarms.push(LocalAlarm::new(kind, format!("{what}. {CHECK_DISK}")));
         let waiting = longest(|raft| raft.log_times().waiting);
         let usual = longest(|raft| raft.log_times().usual);
         if waiting >= STUCK_AFTER.get() {
@@ -98,49 +98,49 @@ impl Checks {
         } else if usual >= SLOW_APPLY.get() {
             add(AlarmName::StoreSlow, format!("has a slow store: it takes {} ms to apply a write", usual.as_millis()));
         }
-        troubles
+        alarms
     }
 
     /// The work that waits or keeps failing, in any replica. Of each kind, only the first is reported.
-    fn of_waiting_work(&self) -> Vec<Trouble> {
+    fn of_waiting_work(&self) -> Vec<LocalAlarm> {
         let free_bytes = self.raft.subscribe().borrow().disk_free;
         let others: Vec<_> = self.others.all().iter().map(|other| other.storage.apply.clone()).collect();
-        let mut troubles = Vec::new();
+        let mut alarms = Vec::new();
         for apply in [&self.apply].into_iter().chain(&others) {
-            troubles.extend(apply.raised_troubles().current());
-            troubles.extend(apply.merge_needs_bytes().map(|needed| DiskWork::Merge.trouble(needed, free_bytes)));
+            alarms.extend(apply.raised_alarms().current());
+            alarms.extend(apply.merge_needs_bytes().map(|needed| DiskWork::Merge.alarm(needed, free_bytes)));
         }
-        troubles.extend(self.replicas().iter().filter_map(RaftHandle::postponed_handover));
+        alarms.extend(self.replicas().iter().filter_map(RaftHandle::postponed_handover));
         let mut kinds = BTreeSet::new();
-        troubles.retain(|trouble| kinds.insert(trouble.kind.clone()));
-        troubles
+        alarms.retain(|alarm| kinds.insert(alarm.kind.clone()));
+        alarms
     }
 
-    fn of_lag(&self) -> Option<Trouble> {
+    fn of_lag(&self) -> Option<LocalAlarm> {
         let ages = self.replicas().into_iter().map(|raft| raft.age());
         let seconds = ages.filter(|age| age.staleness == Staleness::CatchingUp).map(|age| age.time.as_secs()).max()?;
         let detail =
             format!("catches up, and its data may be {seconds} s old. If that lasts, check its disk and its bandwidth");
-        Some(Trouble::new(AlarmName::CatchingUp, detail))
+        Some(LocalAlarm::new(AlarmName::CatchingUp, detail))
     }
 
-    fn of_other_members(&self) -> Vec<Trouble> {
-        let mut troubles = Vec::new();
+    fn of_other_members(&self) -> Vec<LocalAlarm> {
+        let mut alarms = Vec::new();
         for node in self.raft.rolled_back() {
             let detail = "has lost log entries that it had acknowledged: its disk was rolled back to an old copy. Stop \
                           it, delete its data directory, and use `confman cluster replace`";
-            troubles.push(Trouble::new(AlarmName::RolledBack, detail).about(Subject::Member(node)));
+            alarms.push(LocalAlarm::new(AlarmName::RolledBack, detail).about(Subject::Member(node)));
         }
         for node in self.peers.unstable_links() {
             let detail =
                 format!("keeps losing contact with node {node}. Check the network, and both for pauses and restarts");
-            troubles.push(Trouble::new(AlarmName::LinkUnstable, detail).about(Subject::Link(node)));
+            alarms.push(LocalAlarm::new(AlarmName::LinkUnstable, detail).about(Subject::Link(node)));
         }
         for node in self.narrow_links().iter() {
             let detail = format!("reaches node {node} only with small packets. Correct the MTU of the network");
-            troubles.push(Trouble::new(AlarmName::LinkMtu, detail).about(Subject::Link(*node)));
+            alarms.push(LocalAlarm::new(AlarmName::LinkMtu, detail).about(Subject::Link(*node)));
         }
-        troubles
+        alarms
     }
 
     /// If reads of the store hang, they soon occupy all their threads.

@@ -51,7 +51,7 @@ pub(super) fn start(host: &Host, replica: &Replica, context: &Context) -> Duties
     host.spawn("retention", retention::Trimmer::new(duties.clone(), HistoryLimits::of(&config.history)).run());
     host.spawn("timers", timers::run(duties.clone()));
     host.spawn("rollouts", services.rollouts.clone().drive(duties.clone(), CHECK_INTERVAL.get()));
-    host.spawn("handicaps", services.health.clone().report_handicaps(api.clone(), raft.clone()));
+    host.spawn("impairments", services.health.clone().report_impairments(api.clone(), raft.clone()));
     host.spawn("hooks", deliveries::run(duties.clone()));
     duties
 }

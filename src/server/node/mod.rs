@@ -63,7 +63,7 @@ use confman_core::base::limits::limits;
 use confman_core::base::{GroupId, StorageId};
 use confman_core::config::NodeConfig;
 use confman_core::host::{BoxFuture, Host, Spawn, TaskHandle};
-pub use confman_core::metrics::{Metrics, Trouble};
+pub use confman_core::metrics::{LocalAlarm, Metrics};
 pub use confman_service::features::Journal;
 use confman_service::features::hooks::HookOptions;
 use confman_service::features::{ServiceOptions, ServiceParts, Services};
@@ -233,7 +233,7 @@ impl Node {
             raft: raft.clone(),
             address_book,
             wakeups,
-            troubles: apply.raised_troubles(),
+            alarms: apply.raised_alarms(),
         };
         let forming = form_cluster(host.clone(), (node, storage), members.clone(), wal, peers.clone(), raft.clone());
         let checking = check_membership(host.clone(), node, members.clone(), peers.clone(), raft.clone());

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use confman_core::base::limits::limits;
-use confman_core::base::{AlarmName, LogId, Pauses, Trouble};
+use confman_core::base::{AlarmName, LocalAlarm, LogId, Pauses};
 use confman_core::host::{DiskWork, Work};
 use confman_core::model::Op;
 use confman_service::features::duties::Duties;
@@ -78,7 +78,7 @@ impl Shredder {
                         "still has the values in its files that were erased at {erasure}: {why}. It tries again within {} s",
                         pause.as_secs()
                     );
-                    let _alarm = apply.raised_troubles().raise(Trouble::new(AlarmName::ErasureUnfinished, detail));
+                    let _alarm = apply.raised_alarms().raise(LocalAlarm::new(AlarmName::ErasureUnfinished, detail));
                     host.sleep(pause).await;
                 }
             }

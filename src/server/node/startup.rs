@@ -17,6 +17,7 @@ use crate::http::{Entrance, RestApi};
 /// It also carries all that a node gets besides its [`Host`] and its [`NodeConfig`].
 #[derive(Clone)]
 pub struct Startup {
+    /// Requests read it before any actor runs, so it has a lock.
     stage: Arc<Mutex<Stage>>,
     entrance: Entrance,
     metrics: Metrics,

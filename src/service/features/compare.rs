@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use confman_core::base::limits::limits;
 use confman_core::model::{Entry, Key, Namespace};
-use confman_storage::keys::{Difference, heir_bytes};
+use confman_storage::keys::{Difference, descendant_bytes};
 
 use crate::replica::read::cursor::{Cursor, Position, Query};
 use crate::replica::{DiffAnswer, Moment, PageRequest, ReadError};
@@ -55,7 +55,7 @@ impl Comparisons {
                 other => other,
             })
         };
-        let heirs_bytes = if is_effective { heir_bytes(one) + heir_bytes(other) } else { 0 };
+        let descendants_bytes = if is_effective { descendant_bytes(one) + descendant_bytes(other) } else { 0 };
         let mut differences = Vec::new();
         let mut steps = 0;
         loop {
@@ -67,7 +67,8 @@ impl Comparisons {
             (from, to) = (Some(Moment::Revision(revisions.0)), Some(Moment::Revision(revisions.1)));
             after = earlier.next.iter().chain(&later.next).min().cloned();
             differences.extend(between(earlier, later, after.as_ref()));
-            let count = fitting(differences.iter().map(|difference| difference.bytes() + heirs_bytes)).min(page.limit);
+            let count =
+                fitting(differences.iter().map(|difference| difference.bytes() + descendants_bytes)).min(page.limit);
             let is_full = count < differences.len();
             if is_full {
                 differences.truncate(count);

@@ -77,14 +77,18 @@ impl Feeds {
         audience: Audience,
         wanted: &Wanted,
     ) -> Result<ReadAnswer<Feed>, ReadError> {
-        let heir = filter.namespace.clone().filter(|_| is_effective);
-        let followed = heir.clone().map_or_else(|| filter.clone(), |heir| following(vec![heir]));
+        let descendant = filter.namespace.clone().filter(|_| is_effective);
+        let followed = descendant.clone().map_or_else(|| filter.clone(), |descendant| following(vec![descendant]));
         let ReadAnswer { applied, value: mut watcher } = self.watches.watch(from, followed, wanted).await?;
-        if let Some(heir) = heir {
+        if let Some(descendant) = descendant {
             let start = watcher.start();
             let any = wanted.only_timeout();
             let ask = || {
-                self.gateway.ask(self.groups.group_of(&heir), &any, LineageQuery { namespace: heir.clone(), at: start })
+                self.gateway.ask(
+                    self.groups.group_of(&descendant),
+                    &any,
+                    LineageQuery { namespace: descendant.clone(), at: start },
+                )
             };
             let lineage = self.groups.between_splits(ask).await?;
             if lineage.len() > 1 {
@@ -166,7 +170,7 @@ impl Feed {
     }
 
     async fn add_inherited(&mut self, revision: &Revision, message: &mut Message) -> Result<(), ReadError> {
-        let Filter { namespace: Some(heir), prefix, .. } = self.filter.clone() else { return Ok(()) };
+        let Filter { namespace: Some(descendant), prefix, .. } = self.filter.clone() else { return Ok(()) };
         let changed = revision.each(self.watcher.filter()).map(|(key, _)| key.clone());
         let changed: BTreeSet<_> = changed.filter(|key| key.as_str().starts_with(&prefix)).collect();
         let keys = (!revision.is_of_parents()).then(|| Vec::from_iter(changed));
@@ -175,14 +179,14 @@ impl Feed {
         }
         let Feeds { groups, gateway, watches, .. } = &*self.feeds;
         let any = Wanted::default();
-        let request = InheritedQuery { namespace: heir.clone(), prefix, at: revision.id, keys };
-        let ask = || gateway.ask(groups.group_of(&heir), &any, request.clone());
+        let request = InheritedQuery { namespace: descendant.clone(), prefix, at: revision.id, keys };
+        let ask = || gateway.ask(groups.group_of(&descendant), &any, request.clone());
         let Inherited { lineage, differences } = groups.between_splits(ask).await?;
         if revision.is_of_parents() {
             self.watcher = watches.watch([revision.id].into_iter().collect(), following(lineage), &any).await?.value;
         }
         for difference in differences {
-            self.add(&heir, difference, message).await?;
+            self.add(&descendant, difference, message).await?;
         }
         Ok(())
     }
@@ -210,12 +214,12 @@ impl Feed {
     }
 
     /// `None` for a secret that is withheld.
-    async fn show(&self, entry: Option<Entry>, heir: &Namespace) -> Result<Option<wire::Entry>, ReadError> {
+    async fn show(&self, entry: Option<Entry>, descendant: &Namespace) -> Result<Option<wire::Entry>, ReadError> {
         match entry {
             Some(secret) if secret.content.is_sealed => Hidden::withheld(
-                self.feeds.disclosures.disclosure_of(&self.audience, &secret).await?.show(secret, heir),
+                self.feeds.disclosures.disclosure_of(&self.audience, &secret).await?.show(secret, descendant),
             ),
-            plain => Ok(plain.map(|entry| Reader::masked(entry, heir))),
+            plain => Ok(plain.map(|entry| Reader::masked(entry, descendant))),
         }
     }
 }

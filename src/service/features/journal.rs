@@ -42,6 +42,7 @@ const FEATURES: [(&str, u8); 7] = [
 /// The settings, the events and the warnings of one node. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct Journal {
+    /// Any thread can log, and cannot wait for an actor.
     memory: Arc<Mutex<Memory>>,
     save: Option<fn(&DebugEvent)>,
 }

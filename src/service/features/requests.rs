@@ -38,7 +38,7 @@ use crate::routing::state::GetState;
 use crate::routing::streams::{DiscardStream, KeepStream, NextPiece};
 use crate::routing::transport::GetReadied;
 use crate::routing::tree::IndexedBranchQuery;
-use crate::routing::violations::{CheckEntries, Heirs, LackingKeys};
+use crate::routing::violations::{CheckEntries, Descendants, LackingKeys};
 use crate::routing::{EntryQuery, OwnRequests, ResourceQuery};
 
 /// Declares an enum of requests. It compiles only if each variant has the tag with which its type is sent.
@@ -107,7 +107,7 @@ requests! {
         Violations(CheckEntries),
         Lag(HookLag),
         Entries(EntryQuery),
-        Checks(Heirs),
+        Checks(Descendants),
         Lineage(LineageQuery),
         Inherited(InheritedQuery),
         Search(SearchQuery),
@@ -325,7 +325,7 @@ mod pinned {
             pins.check::<<CheckEntries as Rpc>::Response>("Response.Violations");
             pins.check::<<HookLag as Rpc<Hooks>>::Response>("Response.Lag");
             pins.check::<<EntryQuery as Rpc>::Response>("Response.Entries");
-            pins.check::<<Heirs as Rpc>::Response>("Response.Checks");
+            pins.check::<<Descendants as Rpc>::Response>("Response.Checks");
             pins.check::<<LineageQuery as Rpc>::Response>("Response.Lineage");
             pins.check::<<InheritedQuery as Rpc>::Response>("Response.Inherited");
             pins.check::<<SearchQuery as Rpc<Search>>::Response>("Response.Search");

@@ -210,7 +210,7 @@ impl Services {
     /// Registers the metrics of this node and its Raft groups.
     pub fn register(self: &Arc<Self>, metrics: &Metrics) {
         let hooks = self.hooks.clone();
-        metrics.register_check(move || hooks.troubles());
+        metrics.register_check(move || hooks.alarms());
         let services = self.clone();
         metrics.register(move |report| {
             let is_ready = matches!(services.status.ready(), Readiness::Ready { .. });

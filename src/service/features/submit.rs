@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use confman_core::base::{Level, LogId, SessionToken};
 use confman_core::model::{
-    Applied, Checked, Clearance, Condition, Credential, Denial, Findings, Fingerprint, Grants, Hindsight,
+    Applied, Assessment, Checked, Clearance, Condition, Credential, Denial, Findings, Fingerprint, Grants,
     IdempotencyKey, Key, Missing, Namespace, Once, Op, Qualifier, Step, Write,
 };
 
@@ -25,7 +25,7 @@ pub struct Submission {
     credential: Option<Credential>,
     /// See [`Checked::source`].
     checked_at: Option<LogId>,
-    /// See [`Hindsight::Copied`].
+    /// See [`Assessment::Copied`].
     copied_at: Option<LogId>,
     pub condition: Condition,
     /// Ignored in a dry run.
@@ -105,7 +105,7 @@ impl Submission {
         self.checked_at = Some(at);
     }
 
-    /// See [`Hindsight::Copied`].
+    /// See [`Assessment::Copied`].
     pub fn set_copied_at(&mut self, at: Option<LogId>) {
         self.copied_at = at;
     }
@@ -134,10 +134,10 @@ impl Submission {
         let checked = self.checked_at.map(|at| Checked { source: Some(at), ..Checked::default() });
         let clearance = Clearance { checked, override_reason, is_dry_run, plain, ..Clearance::default() };
         let clearance = (clearance != Clearance::default()).then(|| Box::new(clearance));
-        let hindsight = self.copied_at.map(|at| Box::new(Hindsight::Copied { at }));
+        let assessment = self.copied_at.map(|at| Box::new(Assessment::Copied { at }));
         let findings = (self.findings != Findings::default()).then(|| Box::new(self.findings));
         let credential = credential.map(Box::new);
-        let mut write = Write { op, condition, once, credential, clearance, hindsight, findings };
+        let mut write = Write { op, condition, once, credential, clearance, assessment, findings };
         if let Some(keys) = keys {
             vault.seal_write(keys, &mut write, |name| secrecy.get(name) == Some(&true))?;
         }
@@ -217,7 +217,7 @@ impl Submissions {
         // The fingerprint is already made, so a repeat gets the first response even if the instances have changed.
         if matches!(request.operation.op, Op::Rollback { .. } | Op::Review(_)) {
             match Box::pin(self.repairs.judge(&request.operation.op)).await {
-                Ok(Some(verdict)) => request.operation.hindsight = Some(Box::new(verdict)),
+                Ok(Some(verdict)) => request.operation.assessment = Some(Box::new(verdict)),
                 // An override works without a verdict.
                 Err(_) if request.operation.override_reason().is_none() => return Err(WriteError::NoLeader),
                 Ok(None) | Err(_) => {}

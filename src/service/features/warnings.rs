@@ -8,8 +8,8 @@ use confman_core::base::limits::limits;
 use confman_core::base::{GroupId, Level, LogIndex};
 use confman_core::host::StoreError;
 use confman_core::model::{
-    Applied, ChangeRequest, ChangeState, Entry, Grants, HeirRules, Inheritance, Key, Namespace, Op, Outcome, Policies,
-    Policy, Role, Rule, View, Violation, depth_first, key_matches,
+    Applied, ChangeRequest, ChangeState, DescendantRules, Entry, Grants, Inheritance, Key, Namespace, Op, Outcome,
+    Policies, Policy, Role, Rule, View, Violation, depth_first, key_matches,
 };
 use confman_storage::apply::model_view;
 use confman_storage::keys::StateView;
@@ -140,7 +140,7 @@ impl Written {
         for (namespace, keys) in &self.keys {
             let (state, Some(mut ancestors)) = (model_view(view), view.lineage(namespace, None)?) else { continue };
             ancestors.namespaces.remove(0);
-            let rules = if has_policies { HeirRules::for_keys(&state, namespace, keys)? } else { None };
+            let rules = if has_policies { DescendantRules::for_keys(&state, namespace, keys)? } else { None };
             let advisory = rules.map(|(rules, _)| rules.advisory).unwrap_or_default();
             for key in keys.iter().filter(|_| !ancestors.namespaces.is_empty() || !advisory.is_empty()) {
                 let inherited = view.read_effective_entry(&ancestors, key)?;
@@ -182,8 +182,10 @@ impl Written {
     }
 }
 
-pub fn plain_over_secret(heir: &Namespace, Entry { namespace, key, .. }: &Entry) -> String {
-    format!("{heir}/-/{key} is plain, and overrides a secret of {namespace}: all readers of {heir} can see it")
+pub fn plain_over_secret(descendant: &Namespace, Entry { namespace, key, .. }: &Entry) -> String {
+    format!(
+        "{descendant}/-/{key} is plain, and overrides a secret of {namespace}: all readers of {descendant} can see it"
+    )
 }
 
 fn unbound(Violation { namespace, key, policy, message, .. }: Violation) -> String {

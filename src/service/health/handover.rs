@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use confman_consensus::raft::{Candidate, Handicap, Handicaps, RaftHandle, RaftRole};
+use confman_consensus::raft::{Candidate, Impairment, Impairments, RaftHandle, RaftRole};
 use confman_core::base::limits::limits;
 use confman_core::base::{AlarmName, NodeId};
 
@@ -12,34 +12,34 @@ use super::report::NodeConditions;
 use crate::replica::ApiHandle;
 
 limits! {
-    /// A handicap counts at its second check. By then, all nodes have tried a new keyring.
+    /// An impairment counts at its second check. By then, all nodes have tried a new keyring.
     CHECK_INTERVAL: Duration = Duration::from_secs(1);
 }
 
-fn handicap(conditions: &NodeConditions) -> Option<Handicap> {
+fn impairment(conditions: &NodeConditions) -> Option<Impairment> {
     if conditions.has_any(&[AlarmName::DescriptorsExhausted]) {
-        return Some(Handicap::NoDescriptors);
+        return Some(Impairment::NoDescriptors);
     }
     if conditions.has_any(&[AlarmName::PortDead]) {
-        return Some(Handicap::NoClients);
+        return Some(Impairment::NoClients);
     }
     if conditions.missing_key.is_some() {
-        return Some(Handicap::NoMasterKey);
+        return Some(Impairment::NoMasterKey);
     }
-    conditions.has_any(&[AlarmName::IssuerKeysMissing]).then_some(Handicap::IssuerUnreachable)
+    conditions.has_any(&[AlarmName::IssuerKeysMissing]).then_some(Impairment::IssuerUnreachable)
 }
 
 impl HealthHandle {
     /// Runs for as long as the replica.
-    pub async fn report_handicaps(self, replica: ApiHandle, raft: RaftHandle) {
+    pub async fn report_impairments(self, replica: ApiHandle, raft: RaftHandle) {
         let clock = &self.host().clock;
         let mut last = None;
         loop {
             clock.sleep_until(clock.now().next_multiple(CHECK_INTERVAL.get())).await;
             let leads = replica.shared.backend.status.borrow().role == RaftRole::Leader;
-            let current = if leads { handicap(&self.conditions()) } else { None };
+            let current = if leads { impairment(&self.conditions()) } else { None };
             if let Some(own) = std::mem::replace(&mut last, current).min(current) {
-                raft.report_handicaps(Handicaps { own, candidates: self.candidates(&replica).await });
+                raft.report_impairments(Impairments { own, candidates: self.candidates(&replica).await });
             }
         }
     }
@@ -54,7 +54,7 @@ impl HealthHandle {
             let (Ok(report), Some(conditions)) = (&member.report, conditions.get(&member.node)) else { continue };
             let serves = report.groups.iter().any(|own| own.group == group && own.caught_up && own.alarm.is_none());
             if serves && !conditions.has_any(&[AlarmName::DiskFull, AlarmName::DiskStuck, AlarmName::StoreStuck]) {
-                let candidate = Candidate { handicap: handicap(conditions), alarms: conditions.troubles.len() };
+                let candidate = Candidate { impairment: impairment(conditions), alarms: conditions.alarms.len() };
                 candidates.insert(member.node, candidate);
             }
         }

@@ -119,8 +119,8 @@ impl HealthHandle {
             replica.shared.backend.peers.call(to, replica.identity().group, FrameKind::Status, request, deadline);
         match self.host().until(deadline, call).await {
             Some(Ok(response)) => {
-                let (report, conditions, troubles): (_, NodeConditions, _) = forward::decode(&response)?;
-                Ok((report, NodeConditions { troubles, ..conditions }))
+                let (report, conditions, alarms): (_, NodeConditions, _) = forward::decode(&response)?;
+                Ok((report, NodeConditions { alarms, ..conditions }))
             }
             Some(Err(error)) => Err(NoReport::of_call(&error, &member.peer)),
             None => Err(format!("no answer within {} ms", wait.as_millis()).into()),

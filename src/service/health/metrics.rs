@@ -80,14 +80,14 @@ impl HealthHandle {
             conditions.timers.overdue.len() as f64,
         )?;
         // With one kind that is always there, a healthy node has the metric too.
-        let mut troubles = BTreeMap::from([(AlarmName::DiskFull.as_str().to_owned(), 0.0)]);
+        let mut alarms = BTreeMap::from([(AlarmName::DiskFull.as_str().to_owned(), 0.0)]);
         for warning in self.own_warnings() {
-            *troubles.entry(warning.kind).or_default() += 1.0;
+            *alarms.entry(warning.kind).or_default() += 1.0;
         }
         report.gauges(
             "confman_troubles",
             "Conditions that this node has found, and that need an operator.",
-            troubles.iter().map(|(kind, count)| ([("kind", kind.as_str())], *count)),
+            alarms.iter().map(|(kind, count)| ([("kind", kind.as_str())], *count)),
         )?;
         let round_trips = self.main().shared.backend.peers.round_trips();
         report.gauges(

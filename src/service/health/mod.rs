@@ -15,7 +15,7 @@
 //! | `handover` | tells Raft why a leader cannot serve clients |
 //! | `metrics` | the same facts for Prometheus |
 //!
-//! Any part of a node reports a condition with `Metrics::register_check`, and a task with `RaisedTroubles`. Nodes send
+//! Any part of a node reports a condition with `Metrics::register_check`, and a task with `RaisedAlarms`. Nodes send
 //! their conditions with their reports, so `GET /cluster` has those of all members that the node reaches.
 
 mod actor;

@@ -17,6 +17,6 @@ fn forwarded_writes_and_status() {
             observed.fact("sent as", &hex::encode(forward::encode(&body)));
         });
         pins.check::<(NodeReport, NodeConditions)>("Status");
-        pins.check::<confman_core::metrics::Trouble>("Trouble");
+        pins.check::<confman_core::metrics::LocalAlarm>("LocalAlarm");
     });
 }

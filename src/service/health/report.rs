@@ -7,12 +7,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use confman_consensus::raft::{Staleness, Timing};
 use confman_core::base::limits::limits;
-use confman_core::base::{AlarmName, GroupId, Level, NodeId, Trouble, WallTime};
+use confman_core::base::{AlarmName, GroupId, Level, LocalAlarm, NodeId, WallTime};
 use confman_core::config::{HistoryConfig, RaftConfig, Unencrypted};
 use serde::{Deserialize, Serialize};
 
 use super::HealthHandle;
-use super::timers::{Overdue, overdue_trouble};
+use super::timers::{Overdue, overdue_alarm};
 use crate::replica::write::forward;
 use crate::replica::{ApiHandle, GroupReport};
 
@@ -86,7 +86,7 @@ pub struct NodeConditions {
     pub timers: TimerConditions,
     /// Sent after the other fields.
     #[serde(skip)]
-    pub troubles: Vec<Trouble>,
+    pub alarms: Vec<LocalAlarm>,
 }
 
 /// The ids of the change requests that need a person.
@@ -100,7 +100,7 @@ pub struct TimerConditions {
 
 impl NodeConditions {
     pub(super) fn has_any(&self, names: &[AlarmName]) -> bool {
-        self.troubles.iter().any(|trouble| names.iter().any(|name| trouble.kind == *name))
+        self.alarms.iter().any(|alarm| names.iter().any(|name| alarm.kind == *name))
     }
 }
 
@@ -108,7 +108,7 @@ impl HealthHandle {
     /// Handles a request for this node's report that another node has sent to one of its replicas.
     pub(crate) fn handle_status(&self, replica: &ApiHandle) -> Bytes {
         let (report, conditions) = self.status_of(replica);
-        forward::encode(&(report, &conditions, &conditions.troubles))
+        forward::encode(&(report, &conditions, &conditions.alarms))
     }
 
     /// The replica of group 0 reports for the whole node, and any other one only for its group.
@@ -150,14 +150,14 @@ impl HealthHandle {
             }
             overdue.extend(view.overdue_rollouts.get(&group).cloned().unwrap_or_default());
         }
-        let mut troubles = self.options.checks.run();
-        troubles.extend(overdue_trouble(&overdue));
+        let mut alarms = self.options.checks.run();
+        alarms.extend(overdue_alarm(&overdue));
         NodeConditions {
             slow_links: self.slow_links(&replicas),
             stalled,
             missing_key: self.main().vault().missing_key(),
             timers: TimerConditions { failed, overdue: overdue.into_keys().collect() },
-            troubles,
+            alarms,
         }
     }
 

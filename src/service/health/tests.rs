@@ -44,7 +44,7 @@ fn report(applied: Option<LogId>, state_hash: u128, key_set: u64) -> NodeReport 
 /// The response of a healthy node.
 fn response_with(report: &NodeReport) -> Bytes {
     let conditions = NodeConditions::default();
-    forward::encode(&(report, &conditions, &conditions.troubles))
+    forward::encode(&(report, &conditions, &conditions.alarms))
 }
 
 fn view(node: u64, report: Result<NodeReport, String>) -> MemberView {

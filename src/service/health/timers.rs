@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use confman_core::base::AlarmName;
 use confman_core::base::limits::limits;
-use confman_core::metrics::Trouble;
+use confman_core::metrics::LocalAlarm;
 use confman_core::model::{Applied, Denial, Outcome};
 
 use crate::replica::WriteError;
@@ -70,7 +70,7 @@ pub struct TimerStatus {
 }
 
 /// The warning that names the overdue change requests of a node, with their obstacles.
-pub(super) fn overdue_trouble(overdue: &Overdue) -> Option<Trouble> {
+pub(super) fn overdue_alarm(overdue: &Overdue) -> Option<LocalAlarm> {
     let mut by_obstacle = BTreeMap::<Obstacle, BTreeSet<String>>::new();
     for (id, obstacle) in overdue {
         by_obstacle.entry(*obstacle).or_default().insert(id.clone());
@@ -79,7 +79,7 @@ pub(super) fn overdue_trouble(overdue: &Overdue) -> Option<Trouble> {
     for (obstacle, ids) in &by_obstacle {
         detail += &format!(". {obstacle} ({})", named(ids)?);
     }
-    (!overdue.is_empty()).then(|| Trouble::new(AlarmName::ChangeOverdue, detail))
+    (!overdue.is_empty()).then(|| LocalAlarm::new(AlarmName::ChangeOverdue, detail))
 }
 
 /// The first ids as text. `None` if there are none.
@@ -100,8 +100,8 @@ mod tests {
         let full = Obstacle::of(&Err(WriteError::StorageFull { free_bytes: 0 })).unwrap();
         let overdue =
             [("a", full), ("b", Obstacle::MasterKey), ("c", full)].map(|(id, obstacle)| (id.to_owned(), obstacle));
-        let detail = overdue_trouble(&overdue.into()).unwrap().detail;
+        let detail = overdue_alarm(&overdue.into()).unwrap().detail;
         assert!(detail.contains("master key (b). ") && detail.ends_with("is full (a, c)"), "{detail}");
-        assert_eq!(overdue_trouble(&BTreeMap::new()), None);
+        assert_eq!(overdue_alarm(&BTreeMap::new()), None);
     }
 }

@@ -8,7 +8,7 @@ use confman_consensus::raft::Timing;
 use confman_core::base::limits::limits;
 use confman_core::base::{AlarmName, NodeId};
 use confman_core::config::{RaftConfig, format_duration};
-use confman_core::metrics::{Subject, Trouble};
+use confman_core::metrics::{LocalAlarm, Subject};
 use confman_core::wire::Warning;
 
 use super::report::NodeConditions;
@@ -27,7 +27,7 @@ impl HealthHandle {
         let groups = &self.describe(members);
         let mut warnings: Vec<_> = self.log_time_ahead(members).into_iter().collect();
         for (node, conditions) in conditions {
-            let mut reported: Vec<_> = conditions.troubles.iter().map(|trouble| of_trouble(*node, trouble)).collect();
+            let mut reported: Vec<_> = conditions.alarms.iter().map(|alarm| of_alarm(*node, alarm)).collect();
             // Both ends report a link, and a node may have been removed since.
             reported.retain(|new| !warnings.iter().any(|known| known.kind == new.kind && known.nodes == new.nodes));
             reported.retain(|new| new.nodes.iter().all(|node| members.iter().any(|member| member.node.0 == *node)));
@@ -40,13 +40,13 @@ impl HealthHandle {
         warnings
     }
 
-    /// The troubles and slow links of this node, and on the leader also the warning about log time.
+    /// The alarms and slow links of this node, and on the leader also the warning about log time.
     pub(super) fn own_warnings(&self) -> Vec<Warning> {
         let node = self.main().identity().node;
         let mut conditions = self.conditions();
         // It has a metric of its own, and this node has not caused it.
-        conditions.troubles.retain(|trouble| trouble.kind != AlarmName::ChangeOverdue);
-        let mut warnings: Vec<_> = conditions.troubles.iter().map(|trouble| of_trouble(node, trouble)).collect();
+        conditions.alarms.retain(|alarm| alarm.kind != AlarmName::ChangeOverdue);
+        let mut warnings: Vec<_> = conditions.alarms.iter().map(|alarm| of_alarm(node, alarm)).collect();
         warnings.extend(self.slow_link(&[(node, conditions)].into()));
         warnings.extend(self.view().comparison.log_time_ahead.clone());
         warnings
@@ -66,7 +66,7 @@ impl HealthHandle {
     }
 }
 
-fn of_trouble(reporter: NodeId, Trouble { kind, detail, subject }: &Trouble) -> Warning {
+fn of_alarm(reporter: NodeId, LocalAlarm { kind, detail, subject }: &LocalAlarm) -> Warning {
     let (nodes, detail) = match subject {
         Subject::Own => (vec![reporter.0], format!("node {reporter} {detail}")),
         Subject::Link(other) => {

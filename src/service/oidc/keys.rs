@@ -8,7 +8,7 @@ use bytes::Bytes;
 use confman_core::base::{AlarmName, HttpUrl, Monotonic, sha256};
 use confman_core::config::{IssuerConfig, is_safe_url};
 use confman_core::host::{Host, Transport};
-use confman_core::metrics::{Metrics, Trouble};
+use confman_core::metrics::{LocalAlarm, Metrics};
 use http::{Request, StatusCode, header};
 use jsonwebtoken::jwk::{Jwk, KeyOperations, PublicKeyUse};
 use jsonwebtoken::{Algorithm, AlgorithmFamily, DecodingKey};
@@ -37,6 +37,7 @@ const ACCEPT: &str = "application/json, application/jwk-set+json";
 /// The keys, as far as this node knows them.
 pub(super) struct SigningKeys(Arc<Inner>);
 
+/// A cache of what the issuer has published. Each request with a token reads it, so it has locks.
 struct Inner {
     host: Host,
     transport: Arc<dyn Transport>,
@@ -150,7 +151,7 @@ impl SigningKeys {
                 "cannot fetch the keys of an identity provider, and refuses the tokens that need them: {why}. Check \
                  the provider, and the resolver, the authority and the token file of this node"
             );
-            Some(Trouble::new(AlarmName::IssuerKeysMissing, detail))
+            Some(LocalAlarm::new(AlarmName::IssuerKeysMissing, detail))
         });
     }
 

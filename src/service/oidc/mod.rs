@@ -55,8 +55,10 @@ pub struct IdentityProvider {
     issuer: IssuerConfig,
     host: Host,
     keys: SigningKeys,
+    /// Each request with a token reads them, and only a reload writes them.
     rules: RwLock<Rules>,
-    /// The sessions of recent tokens by the hashes of the tokens, and until when they need no verification.
+    /// The sessions of recent tokens by the hashes of the tokens, and until when they need no verification. It is a
+    /// cache that all requests share.
     sessions: Mutex<BTreeMap<[u8; 32], (Session, WallTime)>>,
 }
 

@@ -128,7 +128,7 @@ async fn a_key_that_cannot_be_fetched_is_reported_until_the_provider_is_back() {
     let (_fake, provider, node) = start();
     let metrics = confman_core::metrics::Metrics::default();
     let node = node.reporting_to(&metrics);
-    let kinds = || metrics.troubles().into_iter().map(|trouble| trouble.kind).collect::<Vec<_>>();
+    let kinds = || metrics.alarms().into_iter().map(|alarm| alarm.kind).collect::<Vec<_>>();
     let token = || provider.token(&claims("ann", &["ops"], NOW + 6_000));
     assert!(verify(&node, &token()).await.is_ok());
 

@@ -9,7 +9,7 @@ use confman_core::model::{ChangeRequest, Erasure, OpenChange, Resource, View};
 use confman_storage::apply::model_view;
 use confman_storage::keys::StateView;
 
-/// The decoded change requests that are rolling out, by their ids.
+/// The decoded change requests that are rolling out, by their ids. All polls share this cache, so it has a lock.
 #[derive(Default)]
 pub(crate) struct RollingChanges(Mutex<BTreeMap<String, Known>>);
 

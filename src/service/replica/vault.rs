@@ -27,6 +27,7 @@ pub struct Vault {
     host: Host,
     /// The state of group 0.
     state: Arc<dyn State>,
+    /// Each read of a secret needs its data key, and a lock is cheaper than a message.
     inner: Mutex<Inner>,
 }
 
@@ -55,7 +56,7 @@ impl Keys {
     pub(crate) fn know(&self, secret: &Content) -> bool {
         match self {
             Keys::Unused => false,
-            Keys::Open(_) if secret.unveiled().or(secret.resolved_secret()).is_some() => true,
+            Keys::Open(_) if secret.unconcealed().or(secret.resolved_secret()).is_some() => true,
             Keys::Locked(_) => true,
             Keys::Open(keys) => keys.has_key_of(&secret.value),
         }

@@ -42,19 +42,19 @@ pub(super) fn examine<'a>(
         let cohort = cohorts.entry(namespace).or_default();
         let canaries: Vec<_> =
             rollout.canaries_of(namespace).map(|canary| (collected.processes(&canary.key), canary)).collect();
-        let mut habit_of_others = cohort.habit_of_others(examiner.rollout());
-        // After a deployment, no instance has run for long enough to show the habit of those that it has replaced.
+        let mut baseline_of_others = cohort.baseline_of_others(examiner.rollout());
+        // After a deployment, no instance has run for long enough to show the baseline of those that it has replaced.
         for (_, left) in canaries.iter().filter(|(_, canary)| canary.record.fate().is_some_and(Fate::is_departure)) {
-            habit_of_others.vanished = habit_of_others.vanished.max(left.record.habit.vanished);
+            baseline_of_others.vanished = baseline_of_others.vanished.max(left.record.baseline.vanished);
         }
         // In a stage of 100 %, only canaries can show a new instance what is usual.
         let number = examiner.attempt.progress.stage.number;
         let records = canaries.iter().map(|(_, canary)| canary.record);
         let first_choice = records.filter(|record| record.retirement.is_none() && record.added_in != Some(number));
-        habit_of_others.vanished =
-            habit_of_others.vanished.max(median(first_choice.map(|record| record.habit.vanished)));
+        baseline_of_others.vanished =
+            baseline_of_others.vanished.max(median(first_choice.map(|record| record.baseline.vanished)));
         let examiner = Examiner {
-            habit_of_others,
+            baseline_of_others,
             expects_restarts: canaries
                 .iter()
                 .any(|(processes, _)| processes.reports().any(|report| report.awaits_restart(examiner.rollout()))),
@@ -98,11 +98,11 @@ impl<'a> Cohort<'a> {
     }
 
     /// The median, so that one sick host excuses nothing.
-    fn habit_of_others(&self, rollout: LogId) -> Endings {
+    fn baseline_of_others(&self, rollout: LogId) -> Endings {
         let present = self.other_processes().filter(|processes| processes.reports().any(|report| report.is_fresh()));
-        let habits: Vec<_> = present.map(|processes| Turnover::of(processes).habit(processes, rollout)).collect();
-        let vanished = median(habits.iter().map(|habit| habit.vanished));
-        Endings { vanished, restarted: median(habits.iter().map(|habit| habit.restarted)) }
+        let baselines: Vec<_> = present.map(|processes| Turnover::of(processes).baseline(processes, rollout)).collect();
+        let vanished = median(baselines.iter().map(|baseline| baseline.vanished));
+        Endings { vanished, restarted: median(baselines.iter().map(|baseline| baseline.restarted)) }
     }
 
     fn silence(&self, canaries: &[(&Processes, Canary)], examiner: &Examiner<'_>) -> Silence {

@@ -23,6 +23,7 @@ limits! {
 
 /// A response that many polls share.
 pub(super) struct Body {
+    /// The lock lets a poll replace the revision in it.
     encoded: Result<Mutex<Encoded>, Unreadable>,
 }
 

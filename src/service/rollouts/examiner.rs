@@ -61,8 +61,8 @@ pub(super) struct Examiner<'a> {
     pub attempt: &'a RolloutAttempt,
     /// It must not be later than the collection of the reports.
     pub now: WallTime,
-    /// The habit of the instances that are not canaries.
-    pub habit_of_others: Endings,
+    /// The baseline of the instances that are not canaries.
+    pub baseline_of_others: Endings,
     pub silence: Silence,
     /// Whether canaries that are gone are retired. Only the leader decides that.
     pub replaces: bool,
@@ -86,7 +86,7 @@ impl<'a> Examiner<'a> {
         Examiner {
             attempt,
             now,
-            habit_of_others: Endings::default(),
+            baseline_of_others: Endings::default(),
             silence: Silence::Unexplained,
             replaces: false,
             expects_restarts: false,
@@ -148,12 +148,13 @@ impl<'a> Examiner<'a> {
             return CanaryHealth::Restarting;
         }
         if let Some(away_for) = self.away_for(canary, processes) {
-            let has_gaps = turnover.recycles || record.habit.restarted > 0;
+            let has_gaps = turnover.recycles || record.baseline.restarted > 0;
             let wait =
                 if has_gaps || record.setbacks.restarted > 0 { RETURN_WAIT_LONG.get() } else { RETURN_WAIT.get() };
             if self.replaces && away_for >= wait {
                 // A supervisor waits longer after each restart.
-                let is_looping = record.habit.restarted == 0 && record.setbacks.restarted + 1 >= ENDINGS_MAX.restarted;
+                let is_looping =
+                    record.baseline.restarted == 0 && record.setbacks.restarted + 1 >= ENDINGS_MAX.restarted;
                 return CanaryHealth::Retired(if is_looping { Fate::Restarted } else { Fate::Left });
             }
             if !has_gaps || away_for >= RETURN_WAIT.get() {
@@ -181,7 +182,7 @@ impl<'a> Examiner<'a> {
         if processes.running().any(|report| report.awaits_restart(rollout)) {
             return CanaryHealth::NeedsRestart;
         }
-        if record.habit.vanished == 0 && self.has_lost_process(processes) {
+        if record.baseline.vanished == 0 && self.has_lost_process(processes) {
             return CanaryHealth::Silent;
         }
         self.note_restart(record, processes, &waited);
@@ -257,7 +258,7 @@ impl<'a> Examiner<'a> {
         self.exposed(processes).any(|report| report.has_vanished() && last_start >= report.exposed_ago())
     }
 
-    /// Records the habit and the new setbacks. Returns the fate of a canary that has had too many.
+    /// Records the baseline and the new setbacks. Returns the fate of a canary that has had too many.
     fn count_endings(
         &self,
         record: &mut CanaryRecord,
@@ -265,15 +266,15 @@ impl<'a> Examiner<'a> {
         turnover: &Turnover<'_>,
         waited: &[&Report],
     ) -> Option<Fate> {
-        let own = turnover.habit(processes, self.rollout());
-        raise(&mut record.habit.vanished, own.vanished.max(self.habit_of_others.vanished));
-        raise(&mut record.habit.restarted, own.restarted.max(self.habit_of_others.restarted));
+        let own = turnover.baseline(processes, self.rollout());
+        raise(&mut record.baseline.vanished, own.vanished.max(self.baseline_of_others.vanished));
+        raise(&mut record.baseline.restarted, own.restarted.max(self.baseline_of_others.restarted));
         let calm_for = record.since.map(|since| self.ago(since));
         if calm_for > Some(self.attempt.bake().unwrap_or_default() + KEPT_FOR.get()) {
             record.setbacks = Endings::default();
         }
 
-        let CanaryRecord { since, running_since, setbacks, habit, .. } = record;
+        let CanaryRecord { since, running_since, setbacks, baseline, .. } = record;
         let exposed_for = processes.exposed_ago(self.rollout()).unwrap_or_default().min(KEPT_FOR.get());
         let mut has_too_many = |endings: &[Ending<'_>], per_day: u32, setbacks: &mut u32, limit: u32| {
             let on_overlay = || {
@@ -285,7 +286,7 @@ impl<'a> Examiner<'a> {
             let certain = || on_overlay().filter(|ending| ending.last.is_goodbye() || ending.last.has_vanished());
             let count = certain().count().max(on_overlay().count().saturating_sub(1)) as u32;
             let usual = f64::from(per_day) * exposed_for.as_secs_f64() / SECONDS_PER_DAY;
-            // The habit is known only roughly, so twice as many endings are still usual, and a single one always is.
+            // The baseline is known only roughly, so twice as many endings are still usual, and a single one always is.
             if per_day > 0 && f64::from(count) <= 2.0 * usual + 1.0 {
                 return false;
             }
@@ -301,10 +302,10 @@ impl<'a> Examiner<'a> {
             // Independent endings scatter by the root of their number. A failure needs three such deviations more.
             count >= limit && (per_day == 0 || f64::from(count) > 2.0 * usual + 3.0 * usual.sqrt() + 2.0)
         };
-        if has_too_many(&turnover.vanished, habit.vanished, &mut setbacks.vanished, ENDINGS_MAX.vanished) {
+        if has_too_many(&turnover.vanished, baseline.vanished, &mut setbacks.vanished, ENDINGS_MAX.vanished) {
             return Some(Fate::Vanished);
         }
-        has_too_many(&turnover.restarted, habit.restarted, &mut setbacks.restarted, ENDINGS_MAX.restarted)
+        has_too_many(&turnover.restarted, baseline.restarted, &mut setbacks.restarted, ENDINGS_MAX.restarted)
             .then_some(Fate::Restarted)
     }
 
@@ -340,14 +341,14 @@ impl<'a> Examiner<'a> {
         // An idle parent must not vouch for a worker that may just have been killed.
         let is_in_doubt = |report: &Report| {
             let is_starting = report.rollout() != Some(self.rollout()) && report.started_ago() > ended_ago;
-            let is_gone = if record.habit.vanished > 0 { report.is_overdue() } else { report.has_vanished() };
+            let is_gone = if record.baseline.vanished > 0 { report.is_overdue() } else { report.has_vanished() };
             report.end.is_none() && !is_gone && (report.age > ended_ago || is_starting)
         };
         progress.is_picked && witnesses().any(proves) && !self.exposed(processes).any(is_in_doubt)
     }
 }
 
-/// Each change of a record is a log entry, so a habit is raised only in large steps.
+/// Each change of a record is a log entry, so a baseline is raised only in large steps.
 fn raise(recorded: &mut u32, seen: u32) {
     if seen > recorded.saturating_add(*recorded / 2) {
         *recorded = seen;

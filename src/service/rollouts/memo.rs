@@ -21,6 +21,7 @@ pub(super) trait Weighted {
     fn weight_bytes(&self) -> usize;
 }
 
+/// A cache that all polls share. Its lock covers only look-ups.
 pub(super) struct Memo<T>(Mutex<Slots<T>>);
 
 struct Slots<T> {

@@ -454,7 +454,7 @@ fn assert_invariants(Round { rollout, attempt, timing, .. }: &Round<'_>, cohorts
 /// have failed. Returns whether any has.
 fn retire_if_all_died(cohorts: &mut Cohorts<'_>, examiner: &Examiner<'_>) -> bool {
     let has_died = |examined: &Examined<'_>| {
-        examined.has_place() && examined.record.setbacks.vanished > 0 && examined.record.habit.vanished == 0
+        examined.has_place() && examined.record.setbacks.vanished > 0 && examined.record.baseline.vanished == 0
     };
     let mut has_retired = false;
     for cohort in cohorts.values_mut() {

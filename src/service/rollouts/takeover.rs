@@ -71,7 +71,7 @@ impl<'a> Takeover<'a> {
 
 /// Whether no process of a canary runs the change, and no recycled worker is about to.
 fn only_waits(examined: &Examined<'_>) -> bool {
-    let has_turnover = Turnover::of(examined.processes).recycles || examined.record.habit != Endings::default();
+    let has_turnover = Turnover::of(examined.processes).recycles || examined.record.baseline != Endings::default();
     // A process that was killed for its restart seems to run for some seconds, also after its successor has left.
     let has_tried = examined.processes.reports().any(|report| report.rollout().is_some() && !report.needs_restart());
     examined.health == CanaryHealth::NeedsRestart

@@ -112,8 +112,8 @@ impl<'a> Turnover<'a> {
         }
     }
 
-    /// The endings per day on published values. A single one is not a habit.
-    pub fn habit(&self, processes: &Processes, rollout: LogId) -> Endings {
+    /// The endings per day on published values. A single one is not a baseline.
+    pub fn baseline(&self, processes: &Processes, rollout: LogId) -> Endings {
         let until = processes.exposed_ago(rollout).unwrap_or_default();
         let per_day = |endings: &[Ending<'_>]| {
             // What the overlay of an earlier attempt has caused must not excuse this one.

@@ -26,6 +26,7 @@ type Waiters = watch::Sender<Option<Result<Position, ReadError>>>;
 /// All polls that have seen the same stamp of a namespace share one wait, which has one task.
 #[derive(Default)]
 pub(super) struct Waits {
+    /// The lock covers only a look-up, which is cheaper than a message.
     by_stamp: Mutex<BTreeMap<(Namespace, Stamp), Waiters>>,
     have_ended: AtomicBool,
 }

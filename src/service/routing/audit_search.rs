@@ -76,9 +76,9 @@ impl AuditSearch {
         let mark = format!("{:08x}", crc32c::crc32c(&forward::encode(&(filter, &namespace))));
         let cursor =
             page.cursor.map(|cursor| cursor.strip_prefix(&mark).ok_or(ReadError::InvalidCursor)).transpose()?;
-        let heir = namespace.take_if(|_| filter.is_effective);
-        if let Some(heir) = &heir {
-            grants = Arc::new(self.inherited.grants_on_sources(heir, wanted).await?);
+        let descendant = namespace.take_if(|_| filter.is_effective);
+        if let Some(descendant) = &descendant {
+            grants = Arc::new(self.inherited.grants_on_sources(descendant, wanted).await?);
         }
         let mut all = AuditAnswer { records: Vec::new(), next_cursor: cursor.map(str::to_owned) };
         let mut first = None;
@@ -89,7 +89,7 @@ impl AuditSearch {
             let (revisions, mut found, until) =
                 self.audit.events(namespace.clone(), grants.clone(), next, wanted).await?;
             first.get_or_insert((revisions, until));
-            let matching = self.matching(&found.records, filter, heir.as_ref(), wanted).await?;
+            let matching = self.matching(&found.records, filter, descendant.as_ref(), wanted).await?;
             let mut places = (0..found.records.len()).filter(|n| matching.contains(&found.records[*n].event.id));
             if let Some(surplus) = places.nth(page.limit - all.records.len()) {
                 // A shorter page has the cursor that continues with this event.
@@ -119,14 +119,14 @@ impl AuditSearch {
         &self,
         records: &[AuditRecord],
         filter: &EventFilter,
-        heir: Option<&Namespace>,
+        descendant: Option<&Namespace>,
         wanted: &Wanted,
     ) -> Result<BTreeSet<EventId>, ReadError> {
         let events = records.iter().map(|record| &record.event).filter(|event| filter.matches(event));
-        let Some(heir) = heir else { return Ok(events.map(|event| event.id).collect()) };
+        let Some(descendant) = descendant else { return Ok(events.map(|event| event.id).collect()) };
         let events: Vec<_> = events.cloned().collect();
-        let mut ids = self.inherited.inherited_events(&Inheritors::Only(heir.clone()), &events, wanted).await?;
-        ids.extend(events.iter().filter(|event| event.namespace.as_ref() == Some(heir)).map(|event| event.id));
+        let mut ids = self.inherited.inherited_events(&Inheritors::Only(descendant.clone()), &events, wanted).await?;
+        ids.extend(events.iter().filter(|event| event.namespace.as_ref() == Some(descendant)).map(|event| event.id));
         Ok(ids)
     }
 }

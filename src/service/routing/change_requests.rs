@@ -13,7 +13,7 @@ use confman_storage::keys::StateView;
 pub(super) fn read(view: &StateView, record: &Record) -> Result<ChangeView, StoreError> {
     let mut shown = ChangeView::of(&model_view(view), record)?;
     // A split can take entries of a closed change away. This group does not learn whether they become secrets.
-    shown.veil_entries(|namespace, _| !view.owns(namespace));
+    shown.conceal_entries(|namespace, _| !view.owns(namespace));
     if shown.change.state == ChangeState::Draft {
         shown.self_approval = self_approval(view, &shown.change)?;
     }

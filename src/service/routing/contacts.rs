@@ -30,6 +30,7 @@ struct Contact {
 /// Knows which node to ask for each group, and how current this node is in it.
 pub struct Contacts {
     groups: Arc<Locator>,
+    /// A cache that each response updates, so it has a lock.
     contacts: Mutex<BTreeMap<GroupId, Contact>>,
 }
 

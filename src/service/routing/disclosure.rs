@@ -106,7 +106,7 @@ impl Keys {
     /// The plain text of a secret, whoever asks.
     pub(crate) fn decrypt(&self, Entry { namespace, key, content, .. }: &Entry) -> Result<String, Hidden> {
         match self {
-            Keys::Open(_) if let Some(plain) = content.unveiled() => Ok(plain.to_owned()),
+            Keys::Open(_) if let Some(plain) = content.unconcealed() => Ok(plain.to_owned()),
             Keys::Open(keys) if keys.has_lost(&content.value) => Err(Hidden::Lost),
             Keys::Open(keys) => keys.open((namespace, key), &content.value).map_err(|why| match why {
                 Unopened::NewerKey => Hidden::Failed(ReadError::Overloaded),
@@ -157,10 +157,10 @@ impl Disclosure {
         newer.as_ref().unwrap_or(&self.keys).decrypt(entry)
     }
 
-    /// An entry as a client sees it in the namespace `heir`.
-    pub fn show(&self, entry: Entry, heir: &Namespace) -> Result<wire::Entry, Hidden> {
+    /// An entry as a client sees it in the namespace `descendant`.
+    pub fn show(&self, entry: Entry, descendant: &Namespace) -> Result<wire::Entry, Hidden> {
         let plain = self.plain_if_wanted(&entry)?;
-        Ok(wire::Entry::from(entry).inherited_by(heir.as_str()).revealed(plain))
+        Ok(wire::Entry::from(entry).inherited_by(descendant.as_str()).revealed(plain))
     }
 
     /// Both entries of a difference, each in its namespace. `None` if only their encrypted forms differ.
@@ -170,8 +170,9 @@ impl Disclosure {
         (one, other): (&Namespace, &Namespace),
     ) -> Result<Option<[Option<wire::Entry>; 2]>, Hidden> {
         // The last plain value of a secret is shown as a secret too. Yet making it one is a difference.
-        let is_veiled = |entry: &Option<Entry>| entry.as_ref().is_some_and(|entry| entry.content.unveiled().is_some());
-        let is_stored_alike = is_veiled(&before) == is_veiled(&after);
+        let is_concealed =
+            |entry: &Option<Entry>| entry.as_ref().is_some_and(|entry| entry.content.unconcealed().is_some());
+        let is_stored_alike = is_concealed(&before) == is_concealed(&after);
         let before = before.map(|entry| self.show(entry, one)).transpose()?;
         let after = after.map(|entry| self.show(entry, other)).transpose()?;
         let is_same = before.as_ref().zip(after.as_ref()).is_some_and(|(before, after)| before.has_content_of(after));

@@ -1,4 +1,4 @@
-//! The audit events of what namespaces inherit. An event stays in its group, and the group of its namespace knows the heirs.
+//! The audit events of what namespaces inherit. An event stays in its group, and the group of its namespace knows the descendants.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,7 +25,7 @@ pub(crate) enum Inheritors {
 impl Inheritors {
     fn have_inherited(&self, view: &StateView, events: &[AuditEvent]) -> Result<Vec<bool>, StoreError> {
         match self {
-            Inheritors::Only(heir) => view.inherited_by(std::slice::from_ref(heir), events),
+            Inheritors::Only(descendant) => view.inherited_by(std::slice::from_ref(descendant), events),
             Inheritors::Within(top) => view.inherited_by(&view.namespaces_within(top)?, events),
         }
     }
@@ -42,14 +42,14 @@ impl InheritedEvents {
         Arc::new(InheritedEvents { groups: groups.clone(), gateway: gateway.clone() })
     }
 
-    /// Those of the events that the heirs have inherited.
+    /// Those of the events that the descendants have inherited.
     pub(crate) async fn inherited_events(
         &self,
-        heirs: &Inheritors,
+        descendants: &Inheritors,
         events: &[AuditEvent],
         wanted: &Wanted,
     ) -> Result<BTreeSet<EventId>, ReadError> {
-        let (Inheritors::Only(top) | Inheritors::Within(top)) = heirs;
+        let (Inheritors::Only(top) | Inheritors::Within(top)) = descendants;
         self.groups
             .between_splits(|| async {
                 let (registry, mut by_group) = (self.groups.registry(), BTreeMap::<GroupId, Vec<AuditEvent>>::new());
@@ -63,7 +63,7 @@ impl InheritedEvents {
                     let ids: Vec<_> = events.iter().map(|event| event.id).collect();
                     let answers = self
                         .gateway
-                        .ask(group, &wanted.only_timeout(), InheritedBy { heirs: heirs.clone(), events })
+                        .ask(group, &wanted.only_timeout(), InheritedBy { descendants: descendants.clone(), events })
                         .await?;
                     found.extend(ids.into_iter().zip(answers).filter(|(_, is)| *is).map(|(id, _)| id));
                 }
@@ -72,9 +72,11 @@ impl InheritedEvents {
             .await
     }
 
-    /// Grants on the namespaces whose events an heir may have inherited.
-    pub(super) async fn grants_on_sources(&self, heir: &Namespace, wanted: &Wanted) -> Result<Grants, ReadError> {
-        let ask = || self.gateway.ask(self.groups.group_of(heir), wanted, AncestorsEver { namespace: heir.clone() });
+    /// Grants on the namespaces whose events a descendant may have inherited.
+    pub(super) async fn grants_on_sources(&self, descendant: &Namespace, wanted: &Wanted) -> Result<Grants, ReadError> {
+        let ask = || {
+            self.gateway.ask(self.groups.group_of(descendant), wanted, AncestorsEver { namespace: descendant.clone() })
+        };
         let sources = self
             .groups
             .between_splits(ask)
@@ -104,7 +106,7 @@ impl Rpc for AncestorsEver {
 /// Asks for each event whether it was inherited.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct InheritedBy {
-    heirs: Inheritors,
+    descendants: Inheritors,
     events: Vec<AuditEvent>,
 }
 
@@ -114,7 +116,7 @@ impl Rpc for InheritedBy {
 
     async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
         let view = on.replica.view()?;
-        let read = move || self.heirs.have_inherited(&view, &self.events);
+        let read = move || self.descendants.have_inherited(&view, &self.events);
         Ok(Encoded::new(&on.groups.host().offload(Work::Read, read).await?))
     }
 }

@@ -22,6 +22,7 @@ use crate::replica::{ApiHandle, Freshness, GroupReport, ReadError};
 pub struct Locator {
     main: ApiHandle,
     signals: Arc<Signals>,
+    /// Each request reads this cache, so it has a lock.
     rows: Mutex<BTreeMap<GroupId, GroupRow>>,
 }
 

@@ -44,7 +44,7 @@ fn referent(Entry { content, .. }: &Entry, plain: Option<String>) -> Referent {
         return Referent::masked();
     }
     let text = wire::ValueType::from(content.value_type).as_text(plain.as_ref().unwrap_or(&content.value)).to_owned();
-    let has_defaults = !content.is_sealed || content.unveiled().is_some();
+    let has_defaults = !content.is_sealed || content.unconcealed().is_some();
     Referent { text, is_string: content.value_type == ValueType::String, is_secret: content.is_sealed, has_defaults }
 }
 

@@ -54,6 +54,7 @@ struct StateOffer {
 pub struct Transfers {
     groups: Arc<Locator>,
     transport: Arc<Transport>,
+    /// A replica offers its state, and the requests of peers look it up. The lock covers only that.
     offers: Mutex<BTreeMap<GroupId, StateOffer>>,
 }
 

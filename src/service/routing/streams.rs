@@ -38,7 +38,7 @@ pub(crate) struct Piece {
     more: Option<u128>,
 }
 
-/// The streams that other nodes are reading.
+/// The streams that other nodes are reading. Each request for a piece looks its stream up, under a lock.
 #[derive(Default)]
 pub(crate) struct OpenStreams(Mutex<BTreeMap<u128, OpenStream>>);
 

@@ -73,7 +73,7 @@ pub struct Trees {
     contacts: Arc<Contacts>,
     gateway: Arc<Gateway>,
     watches: Arc<Watches>,
-    /// The running waits. All readers of one version of a scope share one.
+    /// The running waits. All readers of one version of a scope share one. The lock covers only a look-up.
     waits: Mutex<BTreeMap<Vec<u8>, Wait>>,
 }
 

@@ -39,19 +39,19 @@ pub(crate) struct Check {
 
 /// Asks which inherited entries schemas apply to. It is sent between nodes.
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) enum Heirs {
+pub(crate) enum Descendants {
     /// For these schemas on the namespaces below a prefix.
     Below(Namespace, #[serde(with = "super::codec")] SchemaSet),
     /// For a namespace that gets these parents.
     With(Namespace, Vec<Namespace>),
 }
 
-impl Heirs {
+impl Descendants {
     fn checks(self, view: &StateView) -> Result<Vec<Check>, StoreError> {
         let view = &model_view(view);
         let NewChecks { ancestors, schemas: policies, .. } = match self {
-            Heirs::Below(prefix, schemas) => NewChecks::of_policy(view, &prefix, schemas)?,
-            Heirs::With(namespace, parents) => NewChecks::of_parents(view, &namespace, &parents)?,
+            Descendants::Below(prefix, schemas) => NewChecks::of_policy(view, &prefix, schemas)?,
+            Descendants::With(namespace, parents) => NewChecks::of_parents(view, &namespace, &parents)?,
         };
         let checks = policies.iter().flat_map(|(prefix, schemas)| {
             ancestors.iter().filter(|ancestor| !ancestor.is_within(prefix)).map(|ancestor| Check {
@@ -115,7 +115,7 @@ impl Violations {
         rights: &Grants,
         wanted: &Wanted,
     ) -> Result<(Vec<Violation>, bool), ReadError> {
-        let checks = self.checks(prefix, Heirs::Below(prefix.clone(), schemas.clone()), rights, wanted).await?;
+        let checks = self.checks(prefix, Descendants::Below(prefix.clone(), schemas.clone()), rights, wanted).await?;
         self.run_checks(checks, wanted).await
     }
 
@@ -127,7 +127,7 @@ impl Violations {
         wanted: &Wanted,
     ) -> Result<Vec<Violation>, ReadError> {
         let mut checks =
-            self.checks(namespace, Heirs::With(namespace.clone(), parents.to_vec()), rights, wanted).await?;
+            self.checks(namespace, Descendants::With(namespace.clone(), parents.to_vec()), rights, wanted).await?;
         // Apply refuses such parents.
         checks.retain(|check| check.ancestor.iter().all(|ancestor| rights.allow(Role::Reader, ancestor)));
         Ok(self.run_checks(checks, wanted).await?.0)
@@ -136,12 +136,12 @@ impl Violations {
     async fn checks(
         &self,
         of: &Namespace,
-        heirs: Heirs,
+        descendants: Descendants,
         rights: &Grants,
         wanted: &Wanted,
     ) -> Result<Vec<Check>, ReadError> {
         let newest = wanted.newest();
-        let ask = || self.gateway.ask(self.groups.group_of(of), &newest, heirs.clone());
+        let ask = || self.gateway.ask(self.groups.group_of(of), &newest, descendants.clone());
         let mut checks = self.groups.between_splits(ask).await?;
         for check in &mut checks {
             check.skips_secrets = !check.ancestor.iter().all(|ancestor| rights.allow(Role::Secrets, ancestor));
@@ -247,7 +247,7 @@ impl Rpc for LackingKeys {
     }
 }
 
-impl Rpc for Heirs {
+impl Rpc for Descendants {
     const KIND: RpcKind = RpcKind::Checks;
     type Response = Vec<Check>;
 

@@ -9,7 +9,7 @@
 //!   put over own or inherited secrets (`replica/prepare/sealing.rs`).
 //! - A relayed response with a secret is encrypted for its way to the gateway.
 //! - Erased values count as sealed too (`model/content.rs`), and so does a plain value whose entry has been a secret since.
-//!   Reads find that in the history (`keys/veil.rs`). `audit/json.rs` withholds the digests against which a guess could be tested.
+//!   Reads find that in the history (`keys/conceal.rs`). `audit/json.rs` withholds the digests against which a guess could be tested.
 //! - An entry whose references have used a secret counts as sealed. Its reader needs the right on each source
 //!   (`routing/references.rs`).
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use confman_core::base::limits::limits;
-use confman_core::base::{GroupId, LogId, LogIndex, RaisedTroubles, WallTime};
+use confman_core::base::{GroupId, LogId, LogIndex, RaisedAlarms, WallTime};
 use confman_core::host::{Host, StoreError, Work};
 use confman_core::model::Applied;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -36,6 +36,7 @@ limits! {
 pub struct ApplyHandle {
     group: GroupId,
     inbox: mpsc::Sender<Msg>,
+    /// Only the actor publishes a state. A read takes the lock to clone a view, and needs no message.
     published: Arc<Mutex<Published>>,
     status: watch::Receiver<ApplyStatus>,
     waiters: Waiters<LogIndex>,
@@ -59,7 +60,7 @@ impl ApplyHandle {
             store,
             membership: membership.clone(),
             listener: None,
-            troubles: RaisedTroubles::default(),
+            alarms: RaisedAlarms::default(),
         }));
         let handle = ApplyHandle {
             group,

@@ -14,6 +14,7 @@ pub(super) struct CheckedView {
     store: String,
     view: Arc<dyn StoreView>,
     expected: u128,
+    /// Only one scan uses the lock: a view must be `Sync`.
     sum: Mutex<u128>,
     damage: Arc<OnceLock<String>>,
 }

@@ -2,7 +2,7 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use confman_core::base::limits::limits;
-use confman_core::base::{Pauses, Raised, RaisedTroubles};
+use confman_core::base::{Pauses, Raised, RaisedAlarms};
 use confman_core::host::{DiskWork, Host};
 
 use super::ApplyHandle;
@@ -25,7 +25,7 @@ limits! {
 pub struct DiskSpace {
     host: Host,
     reserve_bytes: u64,
-    troubles: RaisedTroubles,
+    alarms: RaisedAlarms,
 }
 
 /// Decides whether to repeat a failed operation of the store.
@@ -57,11 +57,11 @@ impl Retries {
 
     /// Waits after work has run out of space, although it seemed to fit. Each wait is longer, unless space is freed.
     pub async fn wait_after_shortage(&mut self, work: DiskWork) {
-        let DiskSpace { host, reserve_bytes, troubles } = &self.space;
+        let DiskSpace { host, reserve_bytes, alarms } = &self.space;
         let end = host.clock.now().after(self.pauses.after_failure());
         let free = self.space.free_bytes().await;
         let enough = free.saturating_add((free / 2).max(reserve_bytes / 16));
-        let _alarm = troubles.raise(work.trouble(enough, free));
+        let _alarm = alarms.raise(work.alarm(enough, free));
         loop {
             self.space.pause().await;
             if host.clock.now() >= end || self.space.free_bytes().await >= enough {
@@ -94,7 +94,7 @@ impl Wait<'_> {
         if !std::mem::replace(&mut self.has_begun, true) {
             tracing::warn!(free, needed, "the disk is full: {who} waits for space");
         }
-        self.alarm = self.work.map(|work| self.space.troubles.raise(work.trouble(needed, free)));
+        self.alarm = self.work.map(|work| self.space.alarms.raise(work.alarm(needed, free)));
         self.space.pause().await;
         false
     }
@@ -103,12 +103,12 @@ impl Wait<'_> {
 impl DiskSpace {
     /// `reserve_bytes` is the setting `storage.reserveBytes`.
     pub fn new(host: Host, reserve_bytes: u64) -> DiskSpace {
-        DiskSpace { host, reserve_bytes, troubles: RaisedTroubles::default() }
+        DiskSpace { host, reserve_bytes, alarms: RaisedAlarms::default() }
     }
 
     /// Its waits become alarms of this replica.
     pub fn reporting_to(self, apply: &ApplyHandle) -> DiskSpace {
-        DiskSpace { troubles: apply.raised_troubles(), ..self }
+        DiskSpace { alarms: apply.raised_alarms(), ..self }
     }
 
     /// An unknown free space stops no work.

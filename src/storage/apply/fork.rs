@@ -146,6 +146,7 @@ struct NewRows {
     base: ForkBase,
     /// The rows that are not copies.
     own: BTreeMap<Bytes, Bytes>,
+    /// Only one scan uses the lock: a view must be `Sync`.
     progress: Mutex<Progress>,
 }
 

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use bytes::Bytes;
-use confman_core::base::{LogId, RaisedTroubles};
+use confman_core::base::{LogId, RaisedAlarms};
 use confman_core::host::{KeyRange, StoreView};
 
 use super::checked::CheckedView;
@@ -22,7 +22,7 @@ pub(super) struct Published {
     pub store: Option<Arc<OpenStore>>,
     pub membership: Option<(LogId, Bytes)>,
     pub listener: Option<Listener>,
-    pub troubles: RaisedTroubles,
+    pub alarms: RaisedAlarms,
 }
 
 /// See [`ApplyHandle::listen`](super::ApplyHandle::listen).

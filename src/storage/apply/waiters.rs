@@ -6,7 +6,8 @@ use tokio::sync::watch;
 use super::Stopped;
 
 /// Waiters for a value that only increases: the applied index, or log time. Each is woken once, however many entries
-/// are applied in the meantime. Waiters with the same goal share one channel.
+/// are applied in the meantime. Waiters with the same goal share one channel. They register under a lock, and need no
+/// message.
 pub(super) struct Waiters<T>(Arc<Mutex<State<T>>>);
 
 struct State<T> {

@@ -31,6 +31,7 @@ limits! {
 #[derive(Clone)]
 pub struct AuditHandle {
     inbox: mpsc::Sender<Msg>,
+    /// Only the verifier writes it. The lock lets a check read it without a message.
     status: Arc<Mutex<AuditStatus>>,
     host: Host,
     views: Views,
@@ -63,7 +64,7 @@ pub enum AuditValue {
     Absent,
     Plain(String),
     /// An earlier plain value of a secret.
-    Veiled(String),
+    Concealed(String),
     /// A secret. Its digest is that of the encrypted form, and allows no guess.
     Encrypted,
 }
@@ -71,8 +72,8 @@ pub enum AuditValue {
 impl AuditValue {
     fn of(content: Content, level: Level) -> AuditValue {
         let is_private = level >= Level::PRIVATE_PAST;
-        match content.unveiled() {
-            Some(plain) if is_private => AuditValue::Veiled(plain.to_owned()),
+        match content.unconcealed() {
+            Some(plain) if is_private => AuditValue::Concealed(plain.to_owned()),
             Some(plain) => AuditValue::Plain(plain.to_owned()),
             None if !content.is_sealed => AuditValue::Plain(content.value),
             None if is_private && !content.is_erased() => AuditValue::Encrypted,
@@ -82,7 +83,7 @@ impl AuditValue {
 
     pub(super) fn text(&self) -> Option<&str> {
         match self {
-            AuditValue::Plain(text) | AuditValue::Veiled(text) => Some(text),
+            AuditValue::Plain(text) | AuditValue::Concealed(text) => Some(text),
             AuditValue::Absent | AuditValue::Encrypted => None,
         }
     }
@@ -242,7 +243,7 @@ impl AuditRecord {
     /// Keeps only the kinds of the values, which decide who gets their digests.
     pub fn without_texts(mut self) -> AuditRecord {
         for value in [&mut self.old_value, &mut self.new_value] {
-            if let AuditValue::Plain(text) | AuditValue::Veiled(text) = value {
+            if let AuditValue::Plain(text) | AuditValue::Concealed(text) = value {
                 *text = String::new();
             }
         }

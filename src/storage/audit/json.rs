@@ -2,7 +2,7 @@
 //!
 //! The past of a secret needs the right to secrets. So does everything against which a guess at it could be tested:
 //!
-//! - The digest of a value that is veiled or erased, or that the history has lost. Nothing tells what that one was.
+//! - The digest of a value that is concealed or erased, or that the history has lost. Nothing tells what that one was.
 //! - The hashes of the chain, and the digests of change requests. They cover values of any namespace.
 
 use confman_core::base::{Level, LogId};
@@ -32,8 +32,8 @@ impl Recipient<'_> {
 
     /// Whether it gets an earlier value of a secret with this record.
     pub fn gets_secret(&self, record: &AuditRecord) -> bool {
-        let is_veiled = |value: &AuditValue| matches!(value, AuditValue::Veiled(_));
-        (is_veiled(&record.old_value) || is_veiled(&record.new_value)) && self.has_right(record)
+        let is_concealed = |value: &AuditValue| matches!(value, AuditValue::Concealed(_));
+        (is_concealed(&record.old_value) || is_concealed(&record.new_value)) && self.has_right(record)
     }
 
     /// The event, without what it may not see.
@@ -45,7 +45,7 @@ impl Recipient<'_> {
         let digest = |digest: Option<Digest>, value: &AuditValue, written_at: Option<LogId>| {
             let is_private = match value {
                 AuditValue::Plain(_) | AuditValue::Encrypted => false,
-                AuditValue::Veiled(_) => true,
+                AuditValue::Concealed(_) => true,
                 AuditValue::Absent => is_of_entry && self.level >= Level::PRIVATE_PAST,
             };
             digest.map(|digest| match written_at {
@@ -58,7 +58,7 @@ impl Recipient<'_> {
         };
         let text = |value: AuditValue| match value {
             AuditValue::Plain(text) => Some(text),
-            AuditValue::Veiled(text) => has_right.then_some(text),
+            AuditValue::Concealed(text) => has_right.then_some(text),
             AuditValue::Absent | AuditValue::Encrypted => None,
         };
         let hash = |hash: ChainHash| if self.may_see_hashes() { hex::encode(hash) } else { String::new() };

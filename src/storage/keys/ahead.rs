@@ -17,7 +17,7 @@ limits! {
     PAUSE_FIRST: usize = 2;
 }
 
-/// A view that gives the same results as the one within it.
+/// A view that gives the same results as the one within it. It has locks only because a view must be `Sync`.
 pub(super) struct ReadAhead {
     view: Arc<dyn StoreView>,
     group: GroupId,

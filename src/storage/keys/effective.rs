@@ -145,7 +145,7 @@ impl StateView {
         while merge.advance(limit + 1 - entries.len())? {
             let found = merge.entry(0..lineage.namespaces.len(), lineage.at)?;
             if let Some(entry) = found.filter(|entry| of.content.selects(&entry.content)) {
-                let length = entry_bytes(&entry) + heir_bytes(of.namespace);
+                let length = entry_bytes(&entry) + descendant_bytes(of.namespace);
                 if let Some(last) = entries.last().filter(|_| entries.len() == limit || bytes + length > bytes_max) {
                     return Ok(ListPage { next: Some(last.key.clone()), entries, bytes, next_bytes: Some(length) });
                 }
@@ -176,7 +176,7 @@ impl StateView {
             let before = merge.entry(0..from.namespaces.len(), from.at)?;
             let after = merge.entry(later.iter().copied(), to.at)?;
             if let Some(difference) = Difference::between(before, after, differ) {
-                bytes += difference.bytes() + 2 * heir_bytes(&all[0]);
+                bytes += difference.bytes() + 2 * descendant_bytes(&all[0]);
                 if let Some(last) = differences.last().filter(|_| differences.len() == limit || bytes > bytes_max) {
                     return Ok(DiffPage { next: Some(last.key.clone()), differences });
                 }
@@ -222,6 +222,6 @@ impl StateView {
 }
 
 /// What an inherited entry adds to its JSON.
-pub fn heir_bytes(heir: &Namespace) -> usize {
-    heir.as_str().len() + 16
+pub fn descendant_bytes(descendant: &Namespace) -> usize {
+    descendant.as_str().len() + 16
 }

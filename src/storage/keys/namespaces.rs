@@ -14,7 +14,7 @@ use super::space::Space;
 const LIVE_FORMAT: u8 = 1;
 const DELETED_FORMAT: u8 = 2;
 /// A [`Record`], and the parents.
-const HEIR_FORMAT: u8 = 3;
+const DESCENDANT_FORMAT: u8 = 3;
 
 #[derive(Serialize, Deserialize)]
 struct Record<'a> {
@@ -63,7 +63,7 @@ pub fn encode(record: &NamespaceRecord) -> Bytes {
             if parents.is_empty() {
                 record::encode(LIVE_FORMAT, &row)
             } else {
-                record::encode(HEIR_FORMAT, &(row, parents))
+                record::encode(DESCENDANT_FORMAT, &(row, parents))
             }
         }
         NamespaceRecord::Deleted { path: _, revision } => record::encode(DELETED_FORMAT, revision),
@@ -92,8 +92,8 @@ pub(super) fn decode_in(space: Space, path: Namespace, value: &[u8]) -> Result<N
         return Ok(NamespaceRecord::Deleted { path, revision });
     }
     let (Record { description, owner, created_at, revision, entries }, parents) = match value.first() {
-        Some(&HEIR_FORMAT) => record::decode(space, HEIR_FORMAT, value)?,
-        _ => (record::decode(space, HEIR_FORMAT, value)?, Vec::new()),
+        Some(&DESCENDANT_FORMAT) => record::decode(space, DESCENDANT_FORMAT, value)?,
+        _ => (record::decode(space, DESCENDANT_FORMAT, value)?, Vec::new()),
     };
     let (description, owner) = (description.to_owned(), owner.to_owned());
     Ok(NamespaceRecord::Live(NamespaceState { path, description, owner, created_at, revision, entries, parents }))

@@ -39,7 +39,7 @@ impl Difference {
 
     /// Whether value, type or labels differ. Each write of a secret has another encrypted form.
     pub fn in_content(one: &Entry, other: &Entry) -> bool {
-        // One of two reads may have veiled the same entry.
+        // One of two reads may have concealed the same entry.
         one.content != other.content && (&one.namespace, one.revision) != (&other.namespace, other.revision)
     }
 
@@ -63,7 +63,7 @@ pub struct DiffPage {
 impl StateView {
     /// The states of a key before `before`, including the current one, newest first: at most `limit`, and fewer if they
     /// would exceed `bytes_max` of JSON, but at least one if there is one. The history ends with the state at the
-    /// floor, however far trimming has progressed. The states are as they are stored: see [`StateView::veil_history`].
+    /// floor, however far trimming has progressed. The states are as they are stored: see [`StateView::conceal_history`].
     pub fn read_history(
         &self,
         namespace: &Namespace,

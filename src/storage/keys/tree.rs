@@ -135,8 +135,14 @@ impl StateView {
         Ok(())
     }
 
-    fn add_keys(&self, branch: &mut Branch, heir: &Namespace, prefix: &str, detail: Detail) -> Result<(), StoreError> {
-        let lineage = self.current_lineage(branch, heir)?;
+    fn add_keys(
+        &self,
+        branch: &mut Branch,
+        descendant: &Namespace,
+        prefix: &str,
+        detail: Detail,
+    ) -> Result<(), StoreError> {
+        let lineage = self.current_lineage(branch, descendant)?;
         let mut besides_rows = Vec::new();
         for source in &lineage.namespaces {
             let mut steps = Steps::new(config::range(self.group, source, prefix, None));
@@ -158,7 +164,7 @@ impl StateView {
         // The last source cannot have overridden an entry.
         besides_rows.pop();
         branch.indexes.version += besides_rows.iter().map(|index| index.0).sum::<u64>();
-        let of = Selection { namespace: heir, prefix, content: &ContentFilter::default(), is_effective: true };
+        let of = Selection { namespace: descendant, prefix, content: &ContentFilter::default(), is_effective: true };
         let mut after = None;
         while detail != Detail::Nothing && branch.bytes <= TREE_BYTES_MAX.get() {
             let page =
@@ -169,7 +175,7 @@ impl StateView {
                 }
                 branch.bytes += size_of::<Entry>() + entry.key.as_str().len() + entry.content.text_bytes();
                 branch.indexes.changed.push(self.shown_since(&entry, &lineage, &besides_rows)?);
-                branch.entries.push((heir.clone(), entry));
+                branch.entries.push((descendant.clone(), entry));
             }
             let Some(next) = page.next else { break };
             after = Some(next);

@@ -12,9 +12,9 @@ use serde::{Deserialize, Serialize};
 
 use super::ahead::ReadAhead;
 use super::audit::Position;
+use super::conceal::Searches;
 use super::current::{Closed, Layered, MemoryOnly};
 use super::meta::{self, Summary};
-use super::veil::Searches;
 use super::{
     ApiKeys, CurrentRows, RowError, Space, Steps, audit, config, history, lists, namespace_history, namespaces, quotas,
     resources, terms,
@@ -330,7 +330,7 @@ impl StateView {
     fn superseded(&self, current: &KeyState, row: &[u8]) -> Result<KeyState, StoreError> {
         let (namespace, key) = name_of(current);
         let mut state = history::decode_state(namespace.clone(), key.clone(), row).map_err(|e| self.unreadable(e))?;
-        self.veil(current, &mut state)?;
+        self.conceal(current, &mut state)?;
         Ok(state)
     }
 

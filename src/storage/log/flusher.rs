@@ -55,7 +55,8 @@ impl Op {
     }
 }
 
-/// The state that the handles and the flusher share.
+/// The state that the handles and the flusher share. With a lock, an append joins the next batch while the flusher
+/// waits for the disk.
 pub struct Shared {
     pub host: Host,
     pub group: GroupId,

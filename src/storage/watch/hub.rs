@@ -49,6 +49,7 @@ pub(super) struct Shared {
     pub host: Host,
     pub source: Arc<dyn Source>,
     encode: EncodeEvent,
+    /// All watchers read this cache, so it has a lock.
     recent: Mutex<Recent>,
     /// Watchers that have to catch up read the store one after the other, in the order in which they came.
     catch_up_turn: Semaphore,
@@ -141,7 +142,7 @@ impl Shared {
             }
             let read = self.read_store(move |hub| hub.read_next_changes(level)).await;
             if self.source.level() != level {
-                // The events in memory may have values that the new level veils.
+                // The events in memory may have values that the new level conceals.
                 level = self.source.level();
                 let upto = self.recent().upto();
                 let woken = self.recent().reset(upto);
@@ -226,7 +227,7 @@ impl Shared {
     /// Whether the events in memory may have values that were erased since, or whose entry has become a secret.
     fn hides_old_values(&self, upto: LogId, next: &ChangedPage) -> Result<bool, StoreError> {
         let is_encrypted =
-            |entry: Option<&Entry>| entry.is_some_and(|it| it.content.is_sealed && it.content.unveiled().is_none());
+            |entry: Option<&Entry>| entry.is_some_and(|it| it.content.is_sealed && it.content.unconcealed().is_none());
         let mut changes = next.revisions.iter().flat_map(|revision| &revision.changes).map(KeyChange::entries);
         Ok(changes.any(|[before, after]| is_encrypted(after) && !is_encrypted(before))
             || self.source.last_erasure()?.is_some_and(|erasure| erasure.index > upto.index))

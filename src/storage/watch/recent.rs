@@ -42,7 +42,7 @@ struct WatcherGroup {
     changed: LogIndex,
     woken: Arc<Notify>,
     /// What wakes the watchers that are also in other groups, by their namespaces, and how many they are.
-    heirs: BTreeMap<Arc<[Namespace]>, (Arc<Notify>, usize)>,
+    descendants: BTreeMap<Arc<[Namespace]>, (Arc<Notify>, usize)>,
     watchers: usize,
 }
 
@@ -59,11 +59,11 @@ pub(super) enum Lookup {
 
 impl WatcherGroup {
     fn new(from: LogIndex, changed: LogIndex) -> WatcherGroup {
-        WatcherGroup { from, changed, woken: Arc::new(Notify::new()), heirs: BTreeMap::new(), watchers: 0 }
+        WatcherGroup { from, changed, woken: Arc::new(Notify::new()), descendants: BTreeMap::new(), watchers: 0 }
     }
 
     fn all_woken(&self) -> impl Iterator<Item = Arc<Notify>> {
-        [&self.woken].into_iter().chain(self.heirs.values().map(|(woken, _)| woken)).cloned()
+        [&self.woken].into_iter().chain(self.descendants.values().map(|(woken, _)| woken)).cloned()
     }
 }
 
@@ -105,7 +105,8 @@ impl Recent {
             let group = self.by_namespace.entry(namespace.clone()).or_insert_with(|| WatcherGroup::new(from, upto));
             group.watchers += 1;
             let Some(lineage) = several(filter) else { return group.woken.clone() };
-            let (shared, count) = group.heirs.entry(lineage.clone()).or_insert_with(|| (woken.unwrap_or_default(), 0));
+            let (shared, count) =
+                group.descendants.entry(lineage.clone()).or_insert_with(|| (woken.unwrap_or_default(), 0));
             *count += 1;
             woken = Some(shared.clone());
         }
@@ -117,11 +118,12 @@ impl Recent {
         self.empty_since = (self.watchers == 0).then_some(now);
         for namespace in filter.namespaces() {
             let group = self.by_namespace.get_mut(namespace).expect("it exists while it has watchers");
-            if let Some(Entry::Occupied(mut heirs)) = several(filter).map(|lineage| group.heirs.entry(lineage.clone()))
+            if let Some(Entry::Occupied(mut descendants)) =
+                several(filter).map(|lineage| group.descendants.entry(lineage.clone()))
             {
-                heirs.get_mut().1 -= 1;
-                if heirs.get().1 == 0 {
-                    heirs.remove();
+                descendants.get_mut().1 -= 1;
+                if descendants.get().1 == 0 {
+                    descendants.remove();
                 }
             }
             group.watchers -= 1;

@@ -25,7 +25,7 @@ pub trait Source: Send + Sync {
     fn last_erasure(&self) -> Result<Option<LogId>, StoreError> {
         Ok(None)
     }
-    /// The format level, which decides which earlier values are veiled.
+    /// The format level, which decides which earlier values are concealed.
     fn level(&self) -> Level {
         Level::FIRST
     }

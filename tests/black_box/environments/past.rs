@@ -95,7 +95,7 @@ fn no_digest_or_hash_lets_a_reader_test_a_guess() {
     let reader = User::create(&cluster, "reader", "reader");
     let write = |name: &str, value: &str| text(&admin.put(name, value)["revision"]).to_owned();
     let ordinary = write("app/port", "80");
-    let veiled = write("app/password", PASSWORD);
+    let concealed = write("app/password", PASSWORD);
     let secret = text(&admin.put_secret("app/password", "new")["revision"]).to_owned();
     let erased = write("app/pin", "1234");
     write("app/pin", "none");
@@ -105,7 +105,7 @@ fn no_digest_or_hash_lets_a_reader_test_a_guess() {
     let plan = |revision: &str| {
         reader.send("POST plans", json!({ "revert": { "revision": revision, "eventsOnly": true } })).expect(200).json()
     };
-    for revision in [&veiled, &erased] {
+    for revision in [&concealed, &erased] {
         assert!(text(&event_at(&admin, revision)["newDigest"]).starts_with("sha256:"));
         let stand_in = format!("withheld:{revision}");
         assert_eq!(event_at(&reader, revision)["newDigest"], stand_in);
@@ -113,7 +113,7 @@ fn no_digest_or_hash_lets_a_reader_test_a_guess() {
         assert_eq!(written["written"]["events"][0]["newDigest"], stand_in);
         assert_eq!(written["written"]["events"][0]["hash"], "");
     }
-    assert_eq!(event_at(&reader, &secret)["oldDigest"], format!("withheld:{veiled}"));
+    assert_eq!(event_at(&reader, &secret)["oldDigest"], format!("withheld:{concealed}"));
     for revision in [&ordinary, &secret] {
         assert_eq!(event_at(&reader, revision)["newDigest"], event_at(&admin, revision)["newDigest"]);
     }

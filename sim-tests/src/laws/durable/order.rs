@@ -77,7 +77,7 @@ pub fn logged(payload: &[u8]) -> Logged {
         },
         _ => (None, None),
     };
-    let hindsight = write.hindsight.as_deref().copied();
+    let assessment = write.assessment.as_deref().copied();
     let name = |namespace: &Namespace, key: &Key| (namespace.to_string(), key.to_string());
     let contents = write.op.contents_mut().into_iter().filter(|(.., content)| content.is_sealed);
     let restored = write.clearance.iter().filter_map(|it| it.sealed.as_ref()).flat_map(|it| it.values.keys());
@@ -136,7 +136,7 @@ pub fn logged(payload: &[u8]) -> Logged {
     };
     let checked = write.clearance.and_then(|clearance| clearance.checked).map(|checked| {
         let policies = checked.policies.iter().map(|(prefix, revision)| (prefix.to_string(), *revision)).collect();
-        Box::new(Checked { policies, source: checked.source, heirs: checked.heirs })
+        Box::new(Checked { policies, source: checked.source, descendants: checked.descendants })
     });
     Logged {
         stamp,
@@ -153,7 +153,7 @@ pub fn logged(payload: &[u8]) -> Logged {
         lacks_evidence,
         objection,
         plan,
-        hindsight,
+        assessment,
         findings: write.findings,
         exposes_hook,
     }

@@ -180,23 +180,24 @@ impl<'a> Rules<'a, '_> {
             return;
         }
         let own = Rules::prefixes(&self.namespaces);
-        let heirs = self.heirs();
-        for path in &own | &Rules::prefixes(&heirs) {
+        let descendants = self.descendants();
+        for path in &own | &Rules::prefixes(&descendants) {
             let Some(last) = self.changes(&Id::Policy(path.clone())).first().copied() else { continue };
             self.add(last, if own.contains(&path) { "" } else { "; it covers a descendant" });
         }
     }
 
-    fn heirs(&self) -> BTreeSet<String> {
-        let heirs = self.namespaces.iter().flat_map(|namespace| self.model.state.descendants(namespace, &self.cut));
-        heirs.map(str::to_owned).collect()
+    fn descendants(&self) -> BTreeSet<String> {
+        let descendants =
+            self.namespaces.iter().flat_map(|namespace| self.model.state.descendants(namespace, &self.cut));
+        descendants.map(str::to_owned).collect()
     }
 
     fn add_parents(&mut self) {
         let ancestors = self.namespaces.iter().flat_map(|namespace| self.model.state.sources(namespace, &self.cut));
         let mut family = BTreeSet::from_iter(ancestors);
         if self.request.op.is_write() {
-            family.extend(self.heirs());
+            family.extend(self.descendants());
         }
         for namespace in family {
             let reparents = |it: &&Change| !parents(it.before.as_deref()).eq(parents(it.after.as_deref()));

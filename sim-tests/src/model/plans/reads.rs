@@ -8,11 +8,11 @@ use confman_plans::plan::enclosing_keys;
 use serde_json::Value;
 
 use super::wishes::{Goal, Wish};
+use crate::model::conceal::Known;
 use crate::model::environments::is_secret;
 use crate::model::layouts::JOINED;
 use crate::model::reads::Reading;
 use crate::model::state::{Cut, Id};
-use crate::model::veil::Known;
 
 /// The namespaces of a plan, with their parents in one state.
 #[derive(PartialEq)]
@@ -211,7 +211,7 @@ impl<'a> Snapshots<'a> {
             _ => past.map(Cow::Borrowed),
         };
         let mut then = Choices::from_iter(entries[self.wish.namespace.as_str()].iter().map(form));
-        match past.map(|past| (past, self.reading.is_veiled(past))) {
+        match past.map(|past| (past, self.reading.is_concealed(past))) {
             Some((past, Known::Yes)) => then = vec![Some(as_secret(past))],
             Some((past, Known::Maybe)) => then.push(Some(as_secret(past))),
             _ => {}

@@ -9,13 +9,13 @@ use serde_json::{Value, json};
 
 use super::{in_transactions, items, warnings_of};
 use crate::model::audit::Audit;
+use crate::model::conceal::Known;
 use crate::model::environments::is_secret;
 use crate::model::layouts::JOINED;
 use crate::model::parse::content;
 use crate::model::reads::Reading;
 use crate::model::request::{Role, is_within};
 use crate::model::state::{Change, Id, revision, text};
-use crate::model::veil::Known;
 use crate::model::writes::content_of;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -39,9 +39,9 @@ enum Verdict<'a> {
 struct Sight<'a> {
     now: Option<&'a Value>,
     /// Whether its value before the revision has read as a secret, because it was one then.
-    is_veiled: bool,
+    is_concealed: bool,
     /// The same for its value after the revision.
-    is_veiled_after: bool,
+    is_concealed_after: bool,
     erasure: Erasure,
 }
 
@@ -195,22 +195,23 @@ impl Reading<'_> {
             _ => return Err(format!("it names {} twice", write.id)),
         };
         let forms = self.current_forms(write);
-        let veils = BTreeSet::from_iter(forms.iter().map(|it| it.is_some_and(is_secret)));
+        let conceals = BTreeSet::from_iter(forms.iter().map(|it| it.is_some_and(is_secret)));
         let mut difference = String::new();
-        let veils_of = |entry: Option<&Value>| match entry.map_or(Known::No, |entry| self.is_veiled(entry)) {
-            Known::No => veils.clone(),
-            Known::Maybe => &veils | &[true].into(),
+        let conceals_of = |entry: Option<&Value>| match entry.map_or(Known::No, |entry| self.is_concealed(entry)) {
+            Known::No => conceals.clone(),
+            Known::Maybe => &conceals | &[true].into(),
             Known::Yes => [true].into(),
         };
-        let of_after = veils_of(write.after.as_deref());
-        let of_before = veils_of(write.before.as_deref());
-        let veils: Vec<_> =
+        let of_after = conceals_of(write.after.as_deref());
+        let of_before = conceals_of(write.before.as_deref());
+        let conceals: Vec<_> =
             of_before.iter().flat_map(|before| of_after.iter().map(|after| (*before, *after))).collect();
         for &now in &forms {
             let erasures = [Erasure::First, Erasure::Between, Erasure::Last];
-            for ((is_veiled, is_veiled_after), erasure) in veils.iter().flat_map(|it| erasures.map(|when| (*it, when)))
+            for ((is_concealed, is_concealed_after), erasure) in
+                conceals.iter().flat_map(|it| erasures.map(|when| (*it, when)))
             {
-                let sight = Sight { now, is_veiled, is_veiled_after, erasure };
+                let sight = Sight { now, is_concealed, is_concealed_after, erasure };
                 let expected = match self.verdict_on(revert, write, &sight) {
                     Verdict::Step if !items(&plan["problems"]).is_empty() => Verdict::Unchanged,
                     verdict => verdict,
@@ -219,7 +220,7 @@ impl Reading<'_> {
                     difference = format!("{} must be {expected:?}, and is {told:?}", write.id);
                 } else if told != Verdict::Step
                     || plan["change"].is_string()
-                    || self.restores_in_some_state(write, now, is_veiled)
+                    || self.restores_in_some_state(write, now, is_concealed)
                 {
                     return Ok(());
                 } else {
@@ -231,7 +232,7 @@ impl Reading<'_> {
     }
 
     /// A deleted entry returns as a secret if its namespace inherits one for it.
-    fn restores_in_some_state(&self, write: &Change, now: Option<&Value>, is_veiled: bool) -> bool {
+    fn restores_in_some_state(&self, write: &Change, now: Option<&Value>, is_concealed: bool) -> bool {
         let Id::Entry(name) = &write.id else { return false };
         let cuts = self.during(&write.namespace);
         // The plan may restore the secret in an ancestor too.
@@ -239,7 +240,7 @@ impl Reading<'_> {
         let sealed: Vec<_> =
             sets.filter(|set| set["secret"] == true).map(crate::model::reviews::changes::name).collect();
         let overrides_secret = |cut: &_| now.is_none() && self.state.inherits_secret(name, &sealed, cut);
-        cuts.iter().any(|cut| restores(&self.told.body, write, now, is_veiled || overrides_secret(cut)))
+        cuts.iter().any(|cut| restores(&self.told.body, write, now, is_concealed || overrides_secret(cut)))
     }
 
     fn verdict_on(&self, revert: &Revert, write: &Change, sight: &Sight<'_>) -> Verdict<'static> {
@@ -252,8 +253,9 @@ impl Reading<'_> {
             Erasure::Last => false,
         };
         let is_erased = |old: &Value| self.is_erased(old, || sees_erasure(old));
-        let is_veiled = |old: &Value| if Some(old) == before { sight.is_veiled } else { sight.is_veiled_after };
-        let is_masked = |old: &Value| is_veiled(old) || is_secret(old) || is_erased(old);
+        let is_concealed =
+            |old: &Value| if Some(old) == before { sight.is_concealed } else { sight.is_concealed_after };
+        let is_masked = |old: &Value| is_concealed(old) || is_secret(old) || is_erased(old);
         let is_secret_now = now.is_some_and(is_secret);
         if !revert.includes_secrets && (is_secret_now || before.is_some_and(is_masked)) {
             return Verdict::Skipped(if is_latest && now.is_some() && !is_secret_now { "erased" } else { "secret" });
@@ -286,7 +288,7 @@ impl Reading<'_> {
 }
 
 /// Whether the transactions replace this state of an entry with the one before a write.
-fn restores(plan: &Value, write: &Change, now: Option<&Value>, is_veiled: bool) -> bool {
+fn restores(plan: &Value, write: &Change, now: Option<&Value>, is_concealed: bool) -> bool {
     let compared = in_transactions(plan, "compare").find(|it| is_about(it, write));
     if compared.map(revision) != Some(now.and_then(revision)) {
         return false;
@@ -300,7 +302,7 @@ fn restores(plan: &Value, write: &Change, now: Option<&Value>, is_veiled: bool) 
     labels.retain(|name, value| name != JOINED || !value.is_empty());
     new.labels = Some(labels);
     let mut expected = content_of(before);
-    if is_veiled || now.is_some_and(is_secret) {
+    if is_concealed || now.is_some_and(is_secret) {
         expected.secret = Some(true);
     }
     new == expected

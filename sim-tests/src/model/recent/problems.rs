@@ -90,7 +90,10 @@ impl Page<'_> {
         items(&row["diffs"]).iter().all(|diff| {
             let mut named =
                 changes.iter().filter(|it| diff["namespace"] == it.namespace && diff["key"].as_str() == rows::key(it));
-            named.any(|it| self.selects(&it.namespace) || self.heirs.iter().any(|heir| heir.has(it) != Some(false)))
+            named.any(|it| {
+                self.selects(&it.namespace)
+                    || self.descendants.iter().any(|descendant| descendant.has(it) != Some(false))
+            })
         })
     }
 }

@@ -131,8 +131,9 @@ impl Page<'_> {
         let id_of = |entry: &Value| Id::Entry((text(&entry["namespace"]).to_owned(), text(&entry["key"]).to_owned()));
         let ids = old.into_iter().chain(new).map(id_of).chain([change.id.clone()]);
         let (old, new) = (old.filter(is_there), new.filter(is_there));
-        let is_veiled = old.into_iter().chain(new).any(|entry| self.state.is_veiled_in(self.logs, entry, &self.cut));
-        if is_veiled || old.into_iter().chain(new).chain(ids.filter_map(|id| last(&id))).any(is_secret) {
+        let is_concealed =
+            old.into_iter().chain(new).any(|entry| self.state.is_concealed_in(self.logs, entry, &self.cut));
+        if is_concealed || old.into_iter().chain(new).chain(ids.filter_map(|id| last(&id))).any(is_secret) {
             diff["secret"] = true.into();
             return;
         }

@@ -27,7 +27,7 @@ impl Reading<'_> {
         let mut resolver = Resolver::new(sources.clone(), reader);
         for (key, entry) in sources {
             let reads_as_secret = |if_in_doubt: bool| {
-                is_secret(&self.veiled_since(entry, self.told.version, || if_in_doubt))
+                is_secret(&self.concealed_since(entry, self.told.version, || if_in_doubt))
                     || reader.is_none() && self.is_erased(entry, || if_in_doubt)
             };
             if reads_as_secret(false) {
@@ -52,13 +52,13 @@ impl Reading<'_> {
         self.told.status == 400 || items.any(|it| is_secret(it) || self.shows_values() && it["value"].is_null())
     }
 
-    /// Like [`Reading::veiled`]. If an entry uses a secret, only a refusal tells that its own value was hidden.
-    pub(in crate::model) fn veiled_resolved<'v>(&self, resolved: &'v Resolved<'_>) -> Cow<'v, Value> {
+    /// Like [`Reading::concealed`]. If an entry uses a secret, only a refusal tells that its own value was hidden.
+    pub(in crate::model) fn concealed_resolved<'v>(&self, resolved: &'v Resolved<'_>) -> Cow<'v, Value> {
         if !resolved.uses_secret {
-            return self.veiled(&resolved.entry);
+            return self.concealed(&resolved.entry);
         }
         let is_refused = || self.told.status == 403 || self.withheld().contains(&resolved.entry["key"]);
-        self.unless_erased(self.veiled_since(&resolved.entry, self.told.version, is_refused))
+        self.unless_erased(self.concealed_since(&resolved.entry, self.told.version, is_refused))
     }
 
     /// Whether the response is the refusal of a value, and names these keys.

@@ -117,23 +117,24 @@ fn inherited(change: &Value, item: &Value, state: &State, logs: &Logs, cut: &Cut
         let entry = (from.clone(), key.clone());
         let (own, row) = (items(&change["diff"]).iter().find(|it| is_delete && name(it) == entry), state.row(&Id::Entry(entry), cut));
         let it = own.map_or(row, |own| Some(&own["proposed"]).filter(|it| it.is_object()))?;
-        let is_veiled = own.is_some_and(|own| state.veils_proposal(logs, change, own, cut));
-        let secret = (is_secret(it) || row.is_some_and(is_secret) || is_veiled).then_some(true);
+        let is_concealed = own.is_some_and(|own| state.conceals_proposal(logs, change, own, cut));
+        let secret = (is_secret(it) || row.is_some_and(is_secret) || is_concealed).then_some(true);
         Some(json!({ "from": from, "value": it["value"], "type": it["type"], "labels": it["labels"], "secret": secret }))
     })
 }
 
 /// The namespaces that inherit one of its entries, once all its operations are performed.
 fn reached<'a>(change: &Value, (source, key): &Name, state: &'a State, cut: &Cut) -> Vec<&'a str> {
-    let mut heirs = state.descendants(source, cut);
-    heirs.retain(|heir| {
-        let mut nearer = state.sources(heir, cut).into_iter().take_while(|it| it != source).map(|it| (it, key.clone()));
+    let mut descendants = state.descendants(source, cut);
+    descendants.retain(|descendant| {
+        let mut nearer =
+            state.sources(descendant, cut).into_iter().take_while(|it| it != source).map(|it| (it, key.clone()));
         nearer.all(|nearer| match items(&change["diff"]).iter().find(|it| name(it) == nearer) {
             Some(item) => item["proposed"].is_null(),
             None => state.row(&Id::Entry(nearer), cut).is_none(),
         })
     });
-    heirs
+    descendants
 }
 
 /// A caller gets the names of the namespaces that it may read, and the number of the others.
@@ -165,14 +166,14 @@ pub fn shown(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &
         item["live"] = state.row(&Id::Entry(name(item)), cut).filter(|_| is_stale).cloned().into();
         item["stale"] = is_stale.into();
         item["inherited"] = inherited(change, item, state, logs, cut).filter(|_| is_pending).into();
-        let is_veiled = state.row(&Id::Entry(name(item)), cut).is_some_and(is_secret);
-        let is_base_veiled = item["base"].is_object() && state.is_veiled_in(logs, &item["base"], cut);
-        let is_proposal_veiled = state.veils_proposal(logs, change, item, cut);
+        let is_concealed = state.row(&Id::Entry(name(item)), cut).is_some_and(is_secret);
+        let is_base_concealed = item["base"].is_object() && state.is_concealed_in(logs, &item["base"], cut);
+        let is_proposal_concealed = state.conceals_proposal(logs, change, item, cut);
         for member in ["base", "live", "proposed", "inherited"] {
             match item[member].is_object() && member != "inherited" {
-                true if is_veiled => item[member]["secret"] = true.into(),
-                true if member == "base" && is_base_veiled => item[member]["secret"] = true.into(),
-                true if member == "proposed" && is_proposal_veiled => item[member]["secret"] = true.into(),
+                true if is_concealed => item[member]["secret"] = true.into(),
+                true if member == "base" && is_base_concealed => item[member]["secret"] = true.into(),
+                true if member == "proposed" && is_proposal_concealed => item[member]["secret"] = true.into(),
                 _ => {}
             }
             if is_secret(&item[member]) {
@@ -196,8 +197,8 @@ pub fn shown(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &
     shown["edited"] = is_pending.then(|| change["edited"].clone()).into();
     for item in shown["edited"].get_mut("entries").and_then(Value::as_array_mut).into_iter().flatten() {
         let own = items(&change["diff"]).iter().find(|own| name(own) == name(item));
-        let is_veiled = own.is_some_and(|own| state.veils_proposal(logs, change, own, cut));
-        if is_veiled || state.row(&Id::Entry(name(item)), cut).is_some_and(is_secret) {
+        let is_concealed = own.is_some_and(|own| state.conceals_proposal(logs, change, own, cut));
+        if is_concealed || state.row(&Id::Entry(name(item)), cut).is_some_and(is_secret) {
             item["proposed"] = Value::Null;
         }
     }
@@ -265,7 +266,7 @@ fn show_once_inherited(item: &mut Value, entry: &Value, state: &State, logs: &Lo
     let is_erased = state.erasure_of(entry).is_some_and(|erasure| cut.has(erasure.at));
     let is_secret_now = state.row(&Id::Entry(name(entry)), cut).is_some_and(is_secret);
     item["inherited"] = json!({ "from": entry["namespace"], "type": entry["type"], "labels": entry["labels"] });
-    if is_erased || is_secret_now || is_secret(entry) || state.is_veiled_in(logs, entry, cut) {
+    if is_erased || is_secret_now || is_secret(entry) || state.is_concealed_in(logs, entry, cut) {
         item["inherited"]["secret"] = true.into();
     } else {
         item["inherited"]["value"] = entry["value"].clone();
@@ -275,7 +276,7 @@ fn show_once_inherited(item: &mut Value, entry: &Value, state: &State, logs: &Lo
     }
 }
 
-/// A quota, a policy, an open change request or an heir that these routes would cut through, at an entry of group 0.
+/// A quota, a policy, an open change request or a descendant that these routes would cut through, at an entry of group 0.
 pub fn obstacle_to_split(state: &State, routes: &Routes, at: LogId) -> Option<Id> {
     let cut = Cut::from_iter([at]);
     let is_cut = |id: &Id, row: &Value| match id {

@@ -202,9 +202,10 @@ impl Model {
             return Some(has_action && is_own);
         }
         let cut = logs.cut(change.stamp.at.group(), change.stamp.at.index.0);
-        let heirs = state.namespaces().filter(|heir| is_within(heir, top));
-        let verdicts =
-            Vec::from_iter(heirs.map(|heir| Inheritance::new(state, logs, heir, &cut, Duration::MAX).has(change)));
+        let descendants = state.namespaces().filter(|descendant| is_within(descendant, top));
+        let verdicts = Vec::from_iter(
+            descendants.map(|descendant| Inheritance::new(state, logs, descendant, &cut, Duration::MAX).has(change)),
+        );
         if verdicts.contains(&Some(true)) { Some(true) } else { (!verdicts.contains(&None)).then_some(false) }
     }
 

@@ -6,7 +6,7 @@
 //! | `policy_warnings.rs` | the warnings of a new policy |
 //! | `profiles.rs` | the writes to sources of Spring that policies refuse |
 //! | `makers.rs` | the approvals that count once, because one admin has made their keys |
-//! | `heirs.rs` | what policies ask of ancestors, and what descendants learn of overrides |
+//! | `descendants.rs` | what policies ask of ancestors, and what descendants learn of overrides |
 //! | `changes.rs` | a change request as a row, and how the API shows it in a state |
 //! | `steps.rs` | the steps of a change request, and its timers |
 //! | `disarming.rs`, `warnings.rs` | the warnings for writes over an unconfirmed one, and the other warnings of writes |
@@ -23,10 +23,10 @@
 
 mod canaries;
 pub(super) mod changes;
+mod descendants;
 mod disarming;
 mod edits;
 mod endings;
-mod heirs;
 mod hooks;
 mod instances;
 mod leftovers;
@@ -45,7 +45,7 @@ mod warnings;
 
 pub use canaries::Polls;
 pub(super) use changes::{obstacle_to_split, show_again};
-pub(super) use heirs::Heirs;
+pub(super) use descendants::Descendants;
 pub use hooks::HookTests;
 pub use machines::{CouldAsk, Machines};
 pub use policies::Policies;

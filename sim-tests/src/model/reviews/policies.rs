@@ -196,16 +196,17 @@ impl Writing<'_> {
         if has_erased(values.iter().map(|(_, content)| *content)) {
             return Err(Expected::problem(409, "change-conflict"));
         }
-        let mut current = Checked { policies: BTreeMap::new(), source, heirs: None };
+        let mut current = Checked { policies: BTreeMap::new(), source, descendants: None };
         for ((namespace, key), content) in values {
             for (prefix, policy) in self.checking(namespace, key) {
-                let is_of_heir = !is_within(namespace, &prefix);
-                current.heirs = current.heirs.max(is_of_heir.then(|| self.state.heirs[namespace].since));
+                let is_of_descendant = !is_within(namespace, &prefix);
+                current.descendants =
+                    current.descendants.max(is_of_descendant.then(|| self.state.descendants[namespace].since));
                 // The admin of a descendant must not guess a stored secret with one schema after the other.
                 let is_hidden = source.is_some()
                     && content.secret == Some(true)
                     && !self.caller.has(Role::Secrets, Some(namespace));
-                if is_hidden && is_of_heir {
+                if is_hidden && is_of_descendant {
                     return Err(Expected::problem(403, "forbidden"));
                 }
                 current.policies.extend(revision(&policy).map(|revision| (prefix, revision)));

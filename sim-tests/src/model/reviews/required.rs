@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use confman_core::base::WallTime;
-use confman_core::model::{Hindsight, Verdict};
+use confman_core::model::{Assessment, Verdict};
 use serde_json::{Value, json};
 
 use super::changes::{self, changed};
@@ -105,7 +105,7 @@ impl Writing<'_> {
         let reason = if is_exempt { None } else { self.obeys_stages(changed(change))? };
         self.obeys_default_stages()?;
         let policies = Policies::above(self.state, &self.now(), changed(change));
-        let is_unstaged = self.logged().is_some_and(|logged| logged.hindsight == Some(Hindsight::Unstaged));
+        let is_unstaged = self.logged().is_some_and(|logged| logged.assessment == Some(Assessment::Unstaged));
         let is_free = is_unstaged && policies.approvals() == 0 && policies.requiring_stages().is_empty();
         let role = if is_free { Role::Writer } else { Role::Publisher };
         require(changed(change).iter().all(|namespace| self.caller.has(role, Some(namespace))), 403, "forbidden")?;
@@ -119,7 +119,9 @@ impl Writing<'_> {
 
     /// Refuses a write whose node has found canaries for the default stages that it asks for.
     pub(in crate::model) fn obeys_default_stages(&self) -> Result<(), Expected> {
-        let Some(Hindsight::Staged { flaw }) = self.logged().and_then(|logged| logged.hindsight) else { return Ok(()) };
+        let Some(Assessment::Staged { flaw }) = self.logged().and_then(|logged| logged.assessment) else {
+            return Ok(());
+        };
         let refusal = Expected::problem(403, "rollout-required").with("rolloutIsDefault", json!(true));
         Err(if flaw.is_some() { refusal.with("noRepair", any()) } else { refusal })
     }
@@ -147,7 +149,7 @@ impl Writing<'_> {
             self.excuses.grant(Exemption::DryRuns);
             return (!self.stamp.is_forbidden).then_some(Verdict::Repair);
         }
-        let Some(Hindsight::Judged { at, verdict }) = self.logs.entry(self.stamp.at)?.hindsight else { return None };
+        let Some(Assessment::Judged { at, verdict }) = self.logs.entry(self.stamp.at)?.assessment else { return None };
         let is_overtaken = |(namespace, key): &Name| {
             let sources = self.state.sources(namespace, &self.now()).into_iter();
             let mut latest = sources.filter_map(|it| self.state.changes(&Id::Entry((it, key.clone()))).next_back());

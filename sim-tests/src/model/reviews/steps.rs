@@ -164,7 +164,7 @@ impl Writing<'_> {
             }
             Step::Revert => {
                 must_be(&change, &["unconfirmed", "published"])?;
-                require(!self.reverts_to_veiled_value(&change), 409, "change-conflict")?;
+                require(!self.reverts_to_concealed_value(&change), 409, "change-conflict")?;
                 let ops = changes::undoing(&change);
                 let accepted = self.accepts_revert(&change);
                 let needs_stages = accepted.is_none() || self.obeys_default_stages().is_err();

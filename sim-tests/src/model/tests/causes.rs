@@ -61,7 +61,7 @@ fn a_revert_has_its_change_request_and_the_quota_of_its_entries_whatever_else_wa
 }
 
 #[test]
-fn a_write_has_its_heirs_and_their_policies_and_a_read_its_parents() {
+fn a_write_has_its_descendants_and_their_policies_and_a_read_its_parents() {
     let mut run = Run::new().performs(Plain::put("/api/v1/namespaces/heir", json!({ "parents": ["n"] })), 8);
     run.audited.insert(at(8), vec![json!({ "action": "namespace.set" })]);
     let policy = json!({ "approvals": 0, "required": ["k"] });

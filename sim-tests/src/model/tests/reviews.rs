@@ -51,7 +51,7 @@ fn a_write_needs_a_check_against_the_current_schemas_and_must_satisfy_them() {
         let mut run = Run::with_policy(json!({ "schemas": { "*": schema } }));
         run = run.writes(set("c"), at(9), 200, entry("c", 3, at(9)));
         let policies = [("n".to_owned(), at(revision))].into();
-        run.log.last_mut().unwrap().1.checked = Some(Box::new(Checked { policies, source: None, heirs: None }));
+        run.log.last_mut().unwrap().1.checked = Some(Box::new(Checked { policies, source: None, descendants: None }));
         run
     };
     checked(json!({ "type": "string" }), 8).holds();

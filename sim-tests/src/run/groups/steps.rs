@@ -101,8 +101,8 @@ async fn remove(cluster: &Cluster, requests: impl IntoIterator<Item = Plain>, rn
     }
     // A parent keeps its policy while a reviewed namespace inherits from it.
     if slugs.iter().any(|it| it == "inheritance-conflict") {
-        for heir in &NAMESPACES[..cluster.schedule().workload.namespaces] {
-            slugs.extend(send(orphan(cluster, heir)).await);
+        for descendant in &NAMESPACES[..cluster.schedule().workload.namespaces] {
+            slugs.extend(send(orphan(cluster, descendant)).await);
         }
     }
     // A namespace keeps the parent from which it has a required key.

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use confman_client::Client;
 use confman_client::plans::Review;
 use confman_plans::formats::{Remedy, Unreadable};
-use confman_plans::plan::{Drafts, File, FileOptions, Pace, Plan, Route, Wish, is_within, kind};
+use confman_plans::plan::{Drafts, File, FileOptions, Goal, Pace, Plan, Route, is_within, kind};
 use serde_json::json;
 
 use super::layout::{self, Found};
@@ -80,13 +80,13 @@ pub(crate) fn apply(arguments: &Apply) -> Result<(), Failure> {
     // Such problems depend on the entries that exist, unless no cluster responds.
     let mut refusal = notes::refuse_problems(&Vec::from_iter(files.iter().flat_map(File::problems)), &names).err();
     let applied = connection.run_linearizable(async |client| {
-        let plan = plan::make(&client, Wish::Files(files), Pace::Atomic).await?;
+        let plan = plan::make(&client, Goal::Files(files), Pace::Atomic).await?;
         refusal = None;
         notes::refuse_problems(&plan.notes.problems, &names)?;
         let (writer, mut out) = (review.writer(client.clone()), Report::new(format, &plan, &names));
         arguments.warnings.print(&plan, &names);
         let how = if review.propose.is_some() { Review::Always } else { Review::IfNeeded };
-        let route = write::rehearse(&writer, &plan, how, *check, Some(&names)).await?;
+        let route = write::dry_run(&writer, &plan, how, *check, Some(&names)).await?;
         let drafts = plan.drafts(&route.draft);
         out.plan(&route, &drafts, &without_file(&client, &names, arguments).await?);
         let summary = show::summary(&plan);

@@ -18,7 +18,7 @@ pub(crate) mod write;
 use confman_client::Client;
 use confman_client::plans::Review;
 use confman_core::wire::{ChangeRequest, DiffItem};
-use confman_plans::plan::{self, Pace, Plan, Unplanned, Wish};
+use confman_plans::plan::{self, Goal, Pace, Plan, Unplanned};
 use serde_json::json;
 
 use self::consent::{Asking, WarningOptions};
@@ -50,10 +50,10 @@ pub(crate) enum Made {
     Proposed(Box<ChangeRequest>),
 }
 
-pub(crate) async fn make(client: &Client, wish: Wish, pace: Pace) -> Result<Plan, Failure> {
-    let is_rollback = matches!(wish, Wish::Rollback(..));
-    let is_whole_revert = matches!(&wish, Wish::Revert(revert) if revert.within.is_none());
-    let made = plan::make(client, wish, pace).await;
+pub(crate) async fn make(client: &Client, goal: Goal, pace: Pace) -> Result<Plan, Failure> {
+    let is_rollback = matches!(goal, Goal::Rollback(..));
+    let is_whole_revert = matches!(&goal, Goal::Revert(revert) if revert.within.is_none());
+    let made = plan::make(client, goal, pace).await;
     if is_whole_revert && let Err(Unplanned::NoRevision(revision)) = &made {
         revisions::refuse_inherited(client, *revision).await?;
     }
@@ -102,7 +102,7 @@ pub(crate) async fn carry_out(
     let writer = review.writer(client.clone());
     let changes = changes(plan);
     let how = if review.propose.is_some() { Review::Always } else { Review::IfNeeded };
-    let route = write::rehearse(&writer, plan, how, options.dry_run, None).await?;
+    let route = write::dry_run(&writer, plan, how, options.dry_run, None).await?;
     let has_writes = !route.writes.is_empty() || !plan.settings.is_empty();
     if has_writes && (!route.draft.is_empty() || how == Review::Always) {
         return Err(Failure::refused("one change cannot hold all of this plan").advise(

@@ -78,7 +78,7 @@ pub(crate) fn block(lines: &[Line]) -> String {
     format!("{fence}diff\n{body}{fence}\n\n")
 }
 
-/// The rows of `confman diff`. Of a long value they have the lines that differ. A last cell names the heirs.
+/// The rows of `confman diff`. Of a long value they have the lines that differ. A last cell names the descendants.
 pub(crate) fn rows(plan: &Plan, screen: Screen) -> String {
     let row = |effect: Effect<'_>| {
         let mut item = diff_item(&effect);

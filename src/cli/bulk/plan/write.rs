@@ -2,7 +2,7 @@
 
 use std::pin::pin;
 
-use confman_client::plans::{Event, Execution, Refused, Rehearsal, Review, changed_by_others};
+use confman_client::plans::{DryRuns, Event, Execution, Refused, Review, changed_by_others};
 use confman_client::{Client, Error};
 use confman_core::wire::{Policy, Slug};
 use confman_plans::plan::{Plan, Route, Write};
@@ -19,7 +19,7 @@ const POLICY_READS_MAX: usize = 32;
 
 /// Decides what is written and what is proposed, and fails if the cluster would refuse that. With the names of its
 /// `files`, a plan is also checked against the schemas and quotas that a reader can see, and may take several changes.
-pub(crate) async fn rehearse(
+pub(crate) async fn dry_run(
     client: &Client,
     plan: &Plan,
     review: Review,
@@ -33,16 +33,16 @@ pub(crate) async fn rehearse(
         let policies = rules(client, "schemas", policies_of(client, plan)).await?;
         notes::refuse_problems(&plan.violations(&policies), files)?;
     }
-    let mut rehearsal = Rehearsal::new(client, plan, is_check);
-    rehearsal.may_divide = files.is_some();
-    let route = rehearsal.route(review).await.map_err(|refused| failure(plan, refused).nothing_written())?;
-    if files.is_some() || (route.batches().count() > 1 && !rehearsal.is_of_reader()) {
+    let mut dry_runs = DryRuns::new(client, plan, is_check);
+    dry_runs.may_divide = files.is_some();
+    let route = dry_runs.route(review).await.map_err(|refused| failure(plan, refused).nothing_written())?;
+    if files.is_some() || (route.batches().count() > 1 && !dry_runs.is_of_reader()) {
         notes::refuse_any(plan.exceeded(&rules(client, "quotas", client.quotas()).await?, &route), Failure::refused)?;
     }
-    for what in rehearsal.unchecked.iter().filter(|_| is_check) {
+    for what in dry_runs.unchecked.iter().filter(|_| is_check) {
         output::note(&format!("could not check {what}"));
     }
-    if rehearsal.needs_stages && route.batches().next().is_some() {
+    if dry_runs.needs_stages && route.batches().next().is_some() {
         output::note("a policy has stages for these entries, unless the write is a repair");
     }
     Ok(route)

@@ -2,7 +2,7 @@
 
 use confman_client::Client;
 use confman_core::wire::{ChangeRequest, ChangeState, PlanNote};
-use confman_plans::plan::{self, Pace, Revert, Secrets, Wish, kind};
+use confman_plans::plan::{self, Goal, Pace, Revert, Secrets, kind};
 
 use super::fetch;
 use crate::{Failure, UNAVAILABLE};
@@ -28,7 +28,7 @@ pub(super) async fn of_revert(client: &Client, id: &str) -> Result<Vec<PlanNote>
     let Some(revision) = live.and_then(|change| change.published_revision?.parse().ok()) else { return Ok(Vec::new()) };
     let revert =
         Revert { revisions: [revision].into(), includes_secrets: true, by_revision: true, ..Revert::default() };
-    Ok(match Box::pin(plan::make(client, Wish::Revert(revert), Pace::Atomic)).await {
+    Ok(match Box::pin(plan::make(client, Goal::Revert(revert), Pace::Atomic)).await {
         Ok(plan) => plan.notes.warnings,
         Err(_) => vec![plan::unchecked("the entries cannot be read")],
     })

@@ -3,7 +3,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { pathOf } from "../../api/client";
-import { heirsOf } from "../../api/environments";
+import { descendantsOf } from "../../api/environments";
 import { useInstances } from "../../api/instances";
 import { sharesOf, TONES } from "../../rollout/reports";
 import { Button } from "../../ui/controls";
@@ -20,9 +20,9 @@ const INSTANCES_EVERY_MS = 5000;
 /** A hook: the open changes that write the namespace, or an entry that it inherits. */
 export function useChangesOf(namespace: string): Change[] {
   const open = allOpen.use();
-  // Of many heirs, the node names only some.
+  // Of many descendants, the node names only some.
   const wide = new Set(open.flatMap(({ diff }) => diff.filter((it) => it.reachesOthers).map((it) => it.namespace)));
-  const sources = [namespace, ...[...wide].filter((it) => heirsOf(it).includes(namespace))];
+  const sources = [namespace, ...[...wide].filter((it) => descendantsOf(it).includes(namespace))];
   return open.filter(({ diff }) =>
     diff.some((it) => sources.includes(it.namespace) || it.reaches?.includes(namespace)),
   );

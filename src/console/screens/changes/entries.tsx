@@ -28,7 +28,7 @@ export function Entries({ change }: { change: Change }): VNode {
     const before = stale ? live : base;
     const named = reaches.slice(0, REACHED_SHOWN);
     const others = reaches.length - named.length + (reachesOthers ?? 0);
-    const heirs = [...named, ...(others > 0 ? [count(others, "other namespace")] : [])];
+    const descendants = [...named, ...(others > 0 ? [count(others, "other namespace")] : [])];
     const note = (
       <>
         {stale && (
@@ -51,7 +51,7 @@ export function Entries({ change }: { change: Change }): VNode {
           <span class="problem">That is a secret, and the new value is plain. </span>
         )}
         {erased && <span>A value was erased. </span>}
-        {heirs.length > 0 && <span>Reaches {heirs.join(", ")}.</span>}
+        {descendants.length > 0 && <span>Reaches {descendants.join(", ")}.</span>}
       </>
     );
     const written = contentAfter(proposed, before);

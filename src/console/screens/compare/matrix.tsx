@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { Schemas } from "../../api/client";
-import { heirsOf } from "../../api/environments";
+import { descendantsOf } from "../../api/environments";
 import { lacks } from "../../api/me";
 import { namespaces } from "../../api/namespaces";
 import { rulesIn } from "../../api/policies";
@@ -37,7 +37,7 @@ interface Props {
 export function Matrix({ names, lists, policies, reload }: Props): VNode {
   // Of two namespaces, each is compared with the other.
   const areParents = useMemo(
-    () => names.map((name) => names.length > 2 && heirsOf(name).some((it) => names.includes(it))),
+    () => names.map((name) => names.length > 2 && descendantsOf(name).some((it) => names.includes(it))),
     [lists, namespaces.use()],
   );
   const environments = useMemo(

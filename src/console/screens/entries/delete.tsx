@@ -3,7 +3,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { pathOf, randomId, request, type Schemas } from "../../api/client";
-import { heirsOf } from "../../api/environments";
+import { descendantsOf } from "../../api/environments";
 import { lacks } from "../../api/me";
 import { reloadNamespaces } from "../../api/namespaces";
 import { requirementOf } from "../../save/check";
@@ -33,10 +33,10 @@ export function DeleteNamespace({ details, entries, drafts, needsChange, onClose
   const [isPreviewing, setPreviewing] = useState(false);
   const { run, busy, error } = useAction();
   const edits = [...entries.values()].filter(own).map((before) => ({ namespace, key: before.key, before }));
-  const heirs = heirsOf(namespace);
+  const descendants = descendantsOf(namespace);
   const obstacle =
-    heirs.length > 0
-      ? `It is inherited by ${keysText(heirs)}. Change their parents first.`
+    descendants.length > 0
+      ? `It is inherited by ${keysText(descendants)}. Change their parents first.`
       : parents && lacks("admin", namespace);
   const remove = async (override = values.override.trim()): Promise<void> => {
     await request("DELETE", pathOf("namespaces", namespace), { query: { override }, idempotencyKey: randomId() });

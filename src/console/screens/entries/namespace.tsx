@@ -3,7 +3,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { ApiError, get, pathOf, type Query, randomId, request, type Schemas } from "../../api/client";
-import { heirsOf } from "../../api/environments";
+import { descendantsOf } from "../../api/environments";
 import { lacks, me } from "../../api/me";
 import { namespaceProblem, namespaces, reloadNamespaces } from "../../api/namespaces";
 import { requirementOf } from "../../save/check";
@@ -32,7 +32,7 @@ export async function readDetails(namespace: string, query?: Query, signal?: Abo
   }
 }
 
-const HEIRS_SHOWN = 4;
+const DESCENDANTS_SHOWN = 4;
 
 export function Summary({ details }: { details?: Details }): VNode {
   namespaces.use();
@@ -44,13 +44,13 @@ export function Summary({ details }: { details?: Details }): VNode {
         {lacks("reader", ns) ? ns : <a href={link("entries", { ns })}>{ns}</a>}
       </>
     ));
-  const heirs = heirsOf(details.path);
+  const descendants = descendantsOf(details.path);
   return (
     <>
       {details.description && `${details.description} · `}Owner: <Person principal={details.owner} />
       {links("Inherits from", details.parents)}
-      {links("Inherited by", heirs.slice(0, HEIRS_SHOWN))}
-      {heirs.length > HEIRS_SHOWN && ` and ${count(heirs.length - HEIRS_SHOWN, "other")}`}
+      {links("Inherited by", descendants.slice(0, DESCENDANTS_SHOWN))}
+      {descendants.length > DESCENDANTS_SHOWN && ` and ${count(descendants.length - DESCENDANTS_SHOWN, "other")}`}
     </>
   );
 }

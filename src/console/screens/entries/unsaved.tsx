@@ -2,7 +2,7 @@
 
 import type { VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
-import { heirsOf } from "../../api/environments";
+import { descendantsOf } from "../../api/environments";
 import { lacks } from "../../api/me";
 import type { Rules } from "../../api/policies";
 import { loadEditor } from "../../editor/load";
@@ -55,7 +55,7 @@ export function Unsaved(props: Props): VNode {
   const problem = useLoad(() => firstProblem(edits, rules), [drafts.unsaved, !rules]).data;
   const conflicts = [...drafts.all.values()].filter(({ key, before }) => isOutdated(before, entries.get(key)));
   const merged = edits.filter(({ isMerged }) => isMerged).map(({ key }) => key);
-  const heirs = edits.length > 0 ? heirsOf(namespace) : [];
+  const descendants = edits.length > 0 ? descendantsOf(namespace) : [];
   const preview = {
     namespace,
     edits,
@@ -88,7 +88,7 @@ export function Unsaved(props: Props): VNode {
             <span class="muted" role="status">
               {problem && <span class="problem">{problem} </span>}
               {merged.length > 0 && `Merged with somebody else's edit: ${keysText(merged)}. `}
-              {heirs.length > 0 && `Inherited by ${count(heirs.length, "namespace")}. `}
+              {descendants.length > 0 && `Inherited by ${count(descendants.length, "namespace")}. `}
               {!drafts.areStored && "A reload would lose secrets and very large edits."}
             </span>
           </div>

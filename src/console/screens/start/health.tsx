@@ -15,16 +15,16 @@ import type { OnRevert } from "./revision";
 
 const REFRESH_MS = 5000;
 
-type Trouble = Omit<Finding, "advice"> & { href: string };
+type LinkedFinding = Omit<Finding, "advice"> & { href: string };
 
-function troubleOf(hook: Hook): Trouble[] {
+function findingsOf(hook: Hook): LinkedFinding[] {
   const [{ name, paused }, last] = [hook, failureOf(hook)];
   const href = link("hooks", { name });
   if (paused) return [{ href, tone: "warning", title: `Hook ${name} is paused`, detail: "a backup was restored" }];
   return last ? [{ href, tone: "danger", title: `Hook ${name} is failing`, detail: resultOf(last) }] : [];
 }
 
-function unknown(screen: string, error: unknown): Trouble[] {
+function unknown(screen: string, error: unknown): LinkedFinding[] {
   const title = `The state of the ${screen} is unknown`;
   return error === undefined ? [] : [{ href: link(screen), tone: "warning", title, detail: messageOf(error) }];
 }
@@ -42,11 +42,11 @@ export function Health({ onRevert }: { onRevert: OnRevert }): VNode {
     [],
     REFRESH_MS,
   );
-  const troubles = [
+  const linked = [
     ...unknown("cluster", cluster.error),
     ...(cluster.data ? findingsOf(cluster.data) : []).map((it) => ({ ...it, href: link("cluster") })),
     ...unknown("hooks", hooks.error),
-    ...(hooks.data ?? []).flatMap(troubleOf),
+    ...(hooks.data ?? []).flatMap(findingsOf),
   ];
   return (
     <section class="stack start-health" aria-label="Health" aria-live="polite">
@@ -57,7 +57,7 @@ export function Health({ onRevert }: { onRevert: OnRevert }): VNode {
           <p class="grow">{messageOf(gap)}</p>
         </Notice>
       ))}
-      {problems.length + gaps.length + troubles.length === 0 && (
+      {problems.length + gaps.length + linked.length === 0 && (
         <p class="muted">
           {cluster.data && recent.data && hooks.data
             ? [
@@ -67,7 +67,7 @@ export function Health({ onRevert }: { onRevert: OnRevert }): VNode {
             : "Asking the nodes…"}
         </p>
       )}
-      {troubles.map(({ tone, title, detail, href }) => (
+      {linked.map(({ tone, title, detail, href }) => (
         <Notice tone={tone}>
           <Icon name="warning" />
           <p class="grow">

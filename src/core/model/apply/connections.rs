@@ -10,8 +10,8 @@ use crate::model::connections::{Connection, ConnectionCount, RuleSources, body};
 use crate::model::inheritance::{lineage, parents_of};
 use crate::model::resource::encode;
 use crate::model::{
-    Change, Connections, HeirPolicies, HeirRules, Inheritance, Namespace, Policy, Record, Resource, ResourceId, Role,
-    Rule, View,
+    Change, Connections, DescendantPolicies, DescendantRules, Inheritance, Namespace, Policy, Record, Resource,
+    ResourceId, Role, Rule, View,
 };
 
 /// The rules of a policy, and whether each binds.
@@ -87,7 +87,7 @@ impl<V: View> Transition<'_, V> {
         if !adds_rules && !divides_rows {
             return Ok(());
         }
-        let rows = self.view.resources(HeirPolicies::KIND.byte, usize::MAX)?;
+        let rows = self.view.resources(DescendantPolicies::KIND.byte, usize::MAX)?;
         for ancestor in rows.into_iter().filter_map(|record| record.id.home) {
             let mut all = Connections::of(self.view, &ancestor)?;
             for (prefix, rules) in all.0.iter_mut().filter(|_| adds_rules) {
@@ -207,10 +207,11 @@ impl<V: View> Transition<'_, V> {
         let has_any = !all.0.is_empty();
         let prefixes = all.0.keys().cloned().collect();
         let distinct = all.distinct();
-        let policies = HeirPolicies { prefixes, connections: if with_rules { all } else { Connections::default() } };
+        let policies =
+            DescendantPolicies { prefixes, connections: if with_rules { all } else { Connections::default() } };
         self.store_if_changed(ancestor, has_any.then_some(policies))?;
         if with_rules {
-            self.store_if_changed::<HeirRules>(ancestor, has_any.then_some(distinct))?;
+            self.store_if_changed::<DescendantRules>(ancestor, has_any.then_some(distinct))?;
         }
         Ok(())
     }

@@ -2,12 +2,12 @@
 
 use super::{ChangeDetails, Transition};
 use crate::model::resource::encode;
-use crate::model::{Change, Denial, Erasure, Hindsight, Key, Namespace, Outcome, Resource, ResourceId, View};
+use crate::model::{Assessment, Change, Denial, Erasure, Key, Namespace, Outcome, Resource, ResourceId, View};
 
 impl<V: View> Transition<'_, V> {
     /// Refuses secrets from the history that may have been erased since they were copied.
     pub(super) fn refused_copies(&self) -> Result<Option<Denial>, V::Error> {
-        let Some(Hindsight::Copied { at }) = self.command.write.hindsight.as_deref() else { return Ok(None) };
+        let Some(Assessment::Copied { at }) = self.command.write.assessment.as_deref() else { return Ok(None) };
         let last = self.view.resource(Erasure::KIND.byte, Erasure::NAME)?;
         let is_later = last.is_some_and(|erasure| erasure.revision.index > at.index);
         Ok(is_later.then(|| Denial::change_conflict("a value was erased during the request. Send it again")))

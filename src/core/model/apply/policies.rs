@@ -8,8 +8,8 @@ use super::inheritance::Checked;
 use crate::base::LogId;
 use crate::model::inheritance::{descendants_of, lineage, parents_of};
 use crate::model::{
-    Connections, Denial, HeirRules, Inheritance, Key, KeyState, Missing, Namespace, NamespaceRecord, NewChecks, Op,
-    Outcome, Policies, Policy, Resource, Role, Rule, SchemaPolicies, TxnOp, View, Violation, lineage_in,
+    Connections, Denial, DescendantRules, Inheritance, Key, KeyState, Missing, Namespace, NamespaceRecord, NewChecks,
+    Op, Outcome, Policies, Policy, Resource, Role, Rule, SchemaPolicies, TxnOp, View, Violation, lineage_in,
 };
 
 /// With more changes between the leader's check of a policy or of parents and their command, the check begins again.
@@ -130,15 +130,16 @@ impl<V: View> Transition<'_, V> {
     }
 
     fn verdict(&self, schemas: &SchemaPolicies, source: Option<LogId>) -> Result<Option<Outcome>, V::Error> {
-        if schemas.heirs.is_some()
+        if schemas.descendants.is_some()
             && let Some(refusal) = self.refused_as_guess(schemas)?
         {
             return Ok(Some(refusal));
         }
-        let (policies, heirs) = (schemas.policies.with_schemas(), schemas.heirs);
+        let (policies, descendants) = (schemas.policies.with_schemas(), schemas.descendants);
         let checked = self.command.write.checked();
-        let checked = checked
-            .filter(|checked| checked.policies == policies && checked.source == source && checked.heirs == heirs);
+        let checked = checked.filter(|checked| {
+            checked.policies == policies && checked.source == source && checked.descendants == descendants
+        });
         Ok(match checked {
             None => Some(Outcome::Unchecked),
             Some(checked) if checked.violations.is_empty() => None,
@@ -199,9 +200,10 @@ impl<V: View> Transition<'_, V> {
             Some(parents) => Ok(parents.to_vec()),
             None => parents_of(self.view, of),
         };
-        for heir in [namespace.clone()].into_iter().chain(descendants_of(self.view, namespace)?) {
-            let (before, after) = (lineage_in(self.view, from_ref(&heir))?, lineage(from_ref(&heir), parents_after)?);
-            for policy in heir.with_parents() {
+        for descendant in [namespace.clone()].into_iter().chain(descendants_of(self.view, namespace)?) {
+            let (before, after) =
+                (lineage_in(self.view, from_ref(&descendant))?, lineage(from_ref(&descendant), parents_after)?);
+            for policy in descendant.with_parents() {
                 for key in required.get(&policy).into_iter().flatten() {
                     if self.any_has(&before, key, &Written::new())? && !self.any_has(&after, key, written)? {
                         let violation = Violation::required(namespace.clone(), key.clone(), policy);
@@ -226,7 +228,7 @@ impl<V: View> Transition<'_, V> {
             all.insert(prefix, Vec::from_iter(keys.into_iter().filter(is_wanted)));
         }
         let wanted = |rule| if let Rule::Required(key) = rule { Some(key).filter(is_wanted) } else { None };
-        if HeirRules::of(self.view, namespace)?.binding.into_keys().find_map(wanted).is_some() {
+        if DescendantRules::of(self.view, namespace)?.binding.into_keys().find_map(wanted).is_some() {
             for (prefix, rules) in Connections::of(self.view, namespace)?.0 {
                 all.insert(
                     prefix,

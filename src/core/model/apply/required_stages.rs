@@ -8,8 +8,8 @@ use crate::base::Level;
 use crate::model::repair::{is_repairing_rollback, is_written_after, restores_previous_value};
 use crate::model::resource::encode;
 use crate::model::{
-    Change, Denial, Entry, Flaw, Hindsight, Key, KeyState, Missing, Namespace, Op, Outcome, Policies, RevertMark, Role,
-    Shortcut, Tombstone, TxnOp, Verdict, View, nesting,
+    Assessment, Change, Denial, Entry, Flaw, Key, KeyState, Missing, Namespace, Op, Outcome, Policies, RevertMark,
+    Role, Shortcut, Tombstone, TxnOp, Verdict, View, nesting,
 };
 
 impl<V: View> Transition<'_, V> {
@@ -52,7 +52,7 @@ impl<V: View> Transition<'_, V> {
 
     /// The outcome of a write that would skip the default stages that its client has asked for.
     pub(super) fn refused_by_default_stages(&self) -> Option<Outcome> {
-        let Some(&Hindsight::Staged { flaw }) = self.command.write.hindsight.as_deref() else { return None };
+        let Some(&Assessment::Staged { flaw }) = self.command.write.assessment.as_deref() else { return None };
         Some(Denial::DefaultStages { flaw }.into())
     }
 
@@ -61,7 +61,9 @@ impl<V: View> Transition<'_, V> {
         &self,
         names: impl IntoIterator<Item = (&'n Namespace, &'n Key)>,
     ) -> Result<Option<Verdict>, V::Error> {
-        let Some(&Hindsight::Judged { at, verdict }) = self.command.write.hindsight.as_deref() else { return Ok(None) };
+        let Some(&Assessment::Judged { at, verdict }) = self.command.write.assessment.as_deref() else {
+            return Ok(None);
+        };
         for name in names {
             if is_written_after(self.view, name, at)? {
                 return Ok(Some(Verdict::NoRepair(Flaw::Overtaken)));

@@ -207,7 +207,7 @@ impl<V: View> Transition<'_, V> {
             }
             Step::Revert => {
                 subject.must_be(&[State::Unconfirmed, State::Published])?;
-                if subject.change.reverts_to_veiled_value(self.view)? {
+                if subject.change.reverts_to_concealed_value(self.view)? {
                     let why = "one of its entries has been a secret since. A rollback restores it as a secret";
                     return refuse(Denial::change_conflict(why));
                 }

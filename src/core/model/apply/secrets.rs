@@ -67,7 +67,7 @@ impl<V: View> Transition<'_, V> {
             _ => return Ok(Vec::new()),
         };
         let Some(draft) = review.draft() else { return Ok(NewValues::of(self.view, op)?.values) };
-        if self.command.write.hindsight.is_some() {
+        if self.command.write.assessment.is_some() {
             return Ok(NewValues::of(self.view, op)?.values);
         }
         // Each encryption is another text, so an edit has kept the secrets that are equal.

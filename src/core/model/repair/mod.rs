@@ -13,7 +13,7 @@ use crate::base::{Level, LogId, sha256};
 
 /// What the node of a request has read in the history for its write. Stored: the order is fixed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Hindsight {
+pub enum Assessment {
     /// The draft has secrets that were copied from the state at this revision.
     Copied { at: LogId },
     /// Whether the write is a repair of the state at this revision.
@@ -25,11 +25,11 @@ pub enum Hindsight {
     Unstaged,
 }
 
-impl Hindsight {
+impl Assessment {
     pub(super) fn level(self) -> Level {
         match self {
-            Hindsight::Copied { .. } | Hindsight::Judged { .. } => Level::REPAIRS,
-            Hindsight::Staged { .. } | Hindsight::Unstaged => Level::DEFAULT_STAGES,
+            Assessment::Copied { .. } | Assessment::Judged { .. } => Level::REPAIRS,
+            Assessment::Staged { .. } | Assessment::Unstaged => Level::DEFAULT_STAGES,
         }
     }
 }

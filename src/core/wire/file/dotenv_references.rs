@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::dotenv::{self, Quoting};
-use super::{FileWriter, Unsayable, Variables};
+use super::{FileWriter, Unrepresentable, Variables};
 use crate::wire::Entry;
 
 /// The variables that a program has without the file.
@@ -27,7 +27,7 @@ impl FileWriter {
 
     /// Writes a `.env` file in which each variable comes before the lines that refer to it.
     #[doc(hidden)]
-    pub fn whole_dotenv(entries: &[Entry]) -> Result<String, Unsayable> {
+    pub fn whole_dotenv(entries: &[Entry]) -> Result<String, Unrepresentable> {
         let mut variables = Variables::default();
         let name =
             |entry: &Entry| variables.add_named(&entry.key, Variables::keeps_name(entry.labels.as_ref()), &entry.value);
@@ -41,9 +41,8 @@ impl FileWriter {
         for place in in_order(&referred) {
             let Entry { key, value_type, value, .. } = &entries[place];
             let quoting = Quoting { expands: referred[place].is_some(), protects_from_shell };
-            dotenv::write(&mut text, &names[place], value_type.as_text(value), quoting).map_err(|why| Unsayable {
-                keys: vec![key.clone()],
-                why: format!("the value of the key {key:?} {why}"),
+            dotenv::write(&mut text, &names[place], value_type.as_text(value), quoting).map_err(|why| {
+                Unrepresentable { keys: vec![key.clone()], why: format!("the value of the key {key:?} {why}") }
             })?;
         }
         Ok(text)

@@ -8,7 +8,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Unsayable;
+use super::Unrepresentable;
 use crate::wire::Labels;
 
 /// The variables that a namespace becomes, key by key.
@@ -64,22 +64,24 @@ impl Variables {
     }
 
     /// The name of the next entry's variable, whose value is the entry's.
-    pub fn add(&mut self, key: &str, value: &str) -> Result<String, Unsayable> {
+    pub fn add(&mut self, key: &str, value: &str) -> Result<String, Unrepresentable> {
         self.add_named(key, false, value)
     }
 
-    pub(super) fn add_named(&mut self, key: &str, keeps_name: bool, value: &str) -> Result<String, Unsayable> {
-        let unsayable = |why: String| Unsayable { keys: vec![key.to_owned()], why };
-        let mut name = Variables::name_of(key, keeps_name).map_err(unsayable)?;
+    pub(super) fn add_named(&mut self, key: &str, keeps_name: bool, value: &str) -> Result<String, Unrepresentable> {
+        let unrepresentable = |why: String| Unrepresentable { keys: vec![key.to_owned()], why };
+        let mut name = Variables::name_of(key, keeps_name).map_err(unrepresentable)?;
         if Variables::is_of_system(&name, key) {
             name.make_ascii_lowercase();
         }
         if let Some(other) = self.keys.insert(name.clone(), key.to_owned()) {
             let why = format!("the keys {other:?} and {key:?} would be one variable, {name}");
-            return Err(Unsayable { keys: vec![other, key.to_owned()], why });
+            return Err(Unrepresentable { keys: vec![other, key.to_owned()], why });
         }
         if value.contains('\0') {
-            return Err(unsayable(format!("the value of the key {key:?} has a zero byte, which ends a variable")));
+            return Err(unrepresentable(format!(
+                "the value of the key {key:?} has a zero byte, which ends a variable"
+            )));
         }
         Ok(name)
     }

@@ -73,7 +73,7 @@ pub struct FileWriter {
 /// What a format cannot say.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{why}")]
-pub struct Unsayable {
+pub struct Unrepresentable {
     /// Of these keys.
     pub keys: Vec<String>,
     pub why: String,
@@ -90,7 +90,7 @@ impl FileWriter {
     }
 
     /// Writes the next entry. The value parses as its type.
-    pub fn add(&mut self, key: &str, value_type: ValueType, value: &str) -> Result<(), Unsayable> {
+    pub fn add(&mut self, key: &str, value_type: ValueType, value: &str) -> Result<(), Unrepresentable> {
         self.add_named(key, false, value_type, value)
     }
 
@@ -102,29 +102,29 @@ impl FileWriter {
         keeps_name: bool,
         value_type: ValueType,
         value: &str,
-    ) -> Result<(), Unsayable> {
-        let unsayable = |why: String| Unsayable { keys: vec![key.to_owned()], why };
+    ) -> Result<(), Unrepresentable> {
+        let unrepresentable = |why: String| Unrepresentable { keys: vec![key.to_owned()], why };
         let is_first = !std::mem::replace(&mut self.has_entries, true);
         let has_types = matches!(self.format, FileFormat::Yaml | FileFormat::Json);
         let value = if has_types { value } else { value_type.as_text(value) };
         match self.format {
             FileFormat::Env => {
                 let name = self.variables.add_named(key, keeps_name, value)?;
-                env::settable(key, &name).map_err(unsayable)?;
+                env::settable(key, &name).map_err(unrepresentable)?;
                 env::write(&mut self.text, &name, value);
                 Ok(())
             }
             FileFormat::DotEnv => {
                 let name = self.variables.add_named(key, keeps_name, value)?;
                 dotenv::write(&mut self.text, &name, value, dotenv::Quoting::default())
-                    .map_err(|why| unsayable(format!("the value of the key {key:?} {why}")))
+                    .map_err(|why| unrepresentable(format!("the value of the key {key:?} {why}")))
             }
             FileFormat::Properties => {
                 properties::write(&mut self.text, key, value);
                 Ok(())
             }
             FileFormat::Yaml => yaml::write(&mut self.text, key, value_type, value)
-                .map_err(|why| unsayable(format!("the value of the key {key:?} {why}"))),
+                .map_err(|why| unrepresentable(format!("the value of the key {key:?} {why}"))),
             FileFormat::Json => {
                 self.text.push_str(if is_first { "{\n" } else { ",\n" });
                 json::write(&mut self.text, key, value_type, value);
@@ -164,7 +164,7 @@ mod tests {
     use super::*;
 
     /// A file of these entries.
-    pub(super) fn file(format: FileFormat, entries: &[(&str, ValueType, &str)]) -> Result<String, Unsayable> {
+    pub(super) fn file(format: FileFormat, entries: &[(&str, ValueType, &str)]) -> Result<String, Unrepresentable> {
         let mut writer = FileWriter::new(format);
         for (key, value_type, value) in entries {
             writer.add(key, *value_type, value)?;

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use super::{json, list, setting, without_index};
-use crate::formats::{Destination, Doubt, Leaf, Unreadable};
+use crate::formats::{Destination, Leaf, LeafWarning, Unreadable};
 
 const MAVEN: &str = "only Maven replaces @...@: import the built file from target/classes";
 const IMPORT: &str =
@@ -37,8 +37,8 @@ pub(super) fn add(leaves: &mut [Leaf], to: &Destination<'_>) {
         }
         let line = leaf.line;
         // The others come back in a file as they are, and matter only to the clients of a config server.
-        let doubt = |why| Doubt { line, why, changes_meaning: [MAVEN, ITEM, ORDER].contains(&why) };
-        leaves[index].doubts.extend(warnings.into_iter().flatten().map(doubt));
+        let warning = |why| LeafWarning { line, why, changes_meaning: [MAVEN, ITEM, ORDER].contains(&why) };
+        leaves[index].warnings.extend(warnings.into_iter().flatten().map(warning));
     }
 }
 

@@ -9,7 +9,7 @@ use super::{Revert, general_note, writes_entry};
 use crate::plan::make::Source;
 use crate::plan::nesting::Nesting;
 use crate::plan::state::{State, Stored};
-use crate::plan::{Step, Wanted, kind, note, wishes};
+use crate::plan::{Step, Wanted, goals, kind, note};
 
 /// What the revisions did, by namespace and key.
 #[derive(Default)]
@@ -249,7 +249,7 @@ impl Versions<'_> {
             wanted.notes.problems.push(self.note(kind::CHANGED, "another revision has changed it between these"));
         } else if self.is_latest() || self.is_restored || is_now(&self.after) {
             let is_unread = self.before.as_ref().is_some_and(|entry| entry.masked);
-            wanted.steps.push(Step { is_unread, ..wishes::exact_copy(self.namespace, self.key, self.before.as_ref()) });
+            wanted.steps.push(Step { is_unread, ..goals::exact_copy(self.namespace, self.key, self.before.as_ref()) });
         } else {
             let why = match now {
                 Some(now) => format!("it has changed since, last in revision {} by {}", now.revision, now.updated_by),

@@ -4,9 +4,9 @@ use confman_core::wire::{PlanEdit, Quota};
 
 use super::*;
 
-fn import(namespace: &str, text: &str, secret_keys: &[&str]) -> Wish {
+fn import(namespace: &str, text: &str, secret_keys: &[&str]) -> Goal {
     let secret_keys = secret_keys.iter().map(|pattern| (*pattern).to_owned()).collect();
-    Wish::Files(vec![file(namespace, text, FileOptions { secret_keys, ..FileOptions::default() })])
+    Goal::Files(vec![file(namespace, text, FileOptions { secret_keys, ..FileOptions::default() })])
 }
 
 fn kinds(notes: &[PlanNote]) -> String {
@@ -70,8 +70,8 @@ fn a_key_within_an_inherited_object_takes_the_type_of_its_member() {
         let new = NewValue { secret, ..NewValue::new(value, ValueType::Json) };
         model.apply(TxnOp::set("base".to_owned(), key.to_owned(), new));
     }
-    let outcome = |wish| {
-        let plan = model.plan(wish);
+    let outcome = |goal| {
+        let plan = model.plan(goal);
         let warnings = Vec::from_iter(plan.notes.warnings.iter().filter(|it| it.key.is_some()).map(|it| &*it.kind));
         let value_type = plan.steps[0].new.as_ref().expect("a set").value_type;
         [&[value_type.as_str()], &warnings[..]].concat().join(" ")
@@ -87,11 +87,11 @@ fn a_key_within_an_inherited_object_takes_the_type_of_its_member() {
         ("login.user=u", "string"),
     ] {
         let options = FileOptions { format: Some(crate::formats::Source::Properties), ..FileOptions::default() };
-        assert_eq!(outcome(Wish::Files(vec![file("prod", text, options)])), expected, "{text}");
+        assert_eq!(outcome(Goal::Files(vec![file("prod", text, options)])), expected, "{text}");
     }
     let options = FileOptions { format: Some(crate::formats::Source::Properties), ..FileOptions::default() };
     assert_eq!(
-        kinds(&model.plan(Wish::Files(vec![file("prod", "net.on=maybe", options)])).notes.problems),
+        kinds(&model.plan(Goal::Files(vec![file("prod", "net.on=maybe", options)])).notes.problems),
         "invalid net.on"
     );
     assert_eq!(outcome(import("prod", "net: {'on': 'false'}", &[])), "string type-change");
@@ -99,7 +99,7 @@ fn a_key_within_an_inherited_object_takes_the_type_of_its_member() {
 }
 
 #[test]
-fn a_type_can_change_for_an_heir_alone() {
+fn a_type_can_change_for_an_descendant_alone() {
     let mut model = Model::default();
     model.inherit("child", &["first", "second"]).put("second:n", "5");
     let warnings = model.plan(import("first", "n: five", &[])).notes.warnings;
@@ -113,8 +113,8 @@ fn a_type_can_change_for_an_heir_alone() {
 fn an_override_of_a_secret_is_one_unless_its_file_says_that_it_is_plain() {
     let mut model = Model::default();
     model.inherit("prod", &["base"]).put("base:key", "!s");
-    let outcome = |wish| {
-        let plan = model.plan(wish);
+    let outcome = |goal| {
+        let plan = model.plan(goal);
         (plan.steps[0].new.as_ref().and_then(|new| new.secret), kinds(&plan.notes.warnings))
     };
     assert_eq!(outcome(import("prod", "key: other", &[])), (Some(true), String::new()));
@@ -149,8 +149,8 @@ fn a_plan_tells_nothing_about_a_guess() {
     model.put("app:password", "!right");
     let shown = |guess: &str| {
         let set = Some(NewValue { value: guess.to_owned(), ..NewValue::default() });
-        let edits = Wish::Edits("app".to_owned(), vec![PlanEdit { key: "password".to_owned(), set }]);
-        let plans = [edits, import("app", &format!("password: {guess}"), &[])].map(|wish| model.plan(wish).into_wire());
+        let edits = Goal::Edits("app".to_owned(), vec![PlanEdit { key: "password".to_owned(), set }]);
+        let plans = [edits, import("app", &format!("password: {guess}"), &[])].map(|goal| model.plan(goal).into_wire());
         assert!(!format!("{:?}", plans[0].steps).contains(guess));
         format!("{plans:?}").replace(guess, "guess")
     };
@@ -172,7 +172,7 @@ fn a_tracked_file_keeps_the_reading_that_its_namespace_has() {
     let (mut model, text) = (Model::default(), "apiVersion: v1\nkind: ConfigMap\ndata:\n  a: x\n");
     let keys = |model: &Model| {
         let options = FileOptions { fallback: Some(crate::formats::Source::Yaml), ..FileOptions::default() };
-        Vec::from_iter(model.plan(Wish::Files(vec![file("n", text, options)])).steps.into_iter().map(|it| it.key))
+        Vec::from_iter(model.plan(Goal::Files(vec![file("n", text, options)])).steps.into_iter().map(|it| it.key))
     };
     assert_eq!(keys(&model), ["a"]);
     assert_eq!(keys(model.put("n:kind", "ConfigMap")), ["apiVersion", "data.a"]);
@@ -198,7 +198,7 @@ fn transactions_are_bounded_and_set_before_they_delete() {
         PlanEdit { key: format!("k{n}"), set }
     };
     let edits = [6, 1 << 20, 6, 6, 1 << 19, 1 << 19].into_iter().enumerate().map(edit).collect();
-    let plan = make(&model, Wish::Edits("new".to_owned(), edits), Pace::Stream)
+    let plan = make(&model, Goal::Edits("new".to_owned(), edits), Pace::Stream)
         .now_or_never()
         .expect("ready")
         .expect("a plan");

@@ -158,8 +158,8 @@ impl Model {
             .insert(name, Entry { namespace, key, value, value_type, labels, secret, revision, ..Entry::default() });
     }
 
-    pub fn plan(&self, wish: Wish) -> Plan {
-        make(self, wish, Pace::Atomic).now_or_never().expect("the model never waits").expect("a plan")
+    pub fn plan(&self, goal: Goal) -> Plan {
+        make(self, goal, Pace::Atomic).now_or_never().expect("the model never waits").expect("a plan")
     }
 
     /// The states after each operation of these writes.
@@ -198,12 +198,12 @@ pub fn file(namespace: &str, text: &str, options: FileOptions) -> File {
 }
 
 /// Files as `apply --prune` reads them.
-pub fn folder(files: &[(&str, &str)]) -> Wish {
+pub fn folder(files: &[(&str, &str)]) -> Goal {
     let options = FileOptions { prune: true, is_tracked: true, ..FileOptions::default() };
-    Wish::Files(files.iter().map(|(namespace, text)| file(namespace, text, options.clone())).collect())
+    Goal::Files(files.iter().map(|(namespace, text)| file(namespace, text, options.clone())).collect())
 }
 
-pub fn promotion(from: &str, to: &str, named: &[&str]) -> Wish {
+pub fn promotion(from: &str, to: &str, named: &[&str]) -> Goal {
     let keys = Vec::from_iter(named.iter().map(|key| (*key).to_owned()));
-    Wish::Promotion(to.to_owned(), PlanPromotion { from: from.to_owned(), secrets: keys.clone(), keys, prune: true })
+    Goal::Promotion(to.to_owned(), PlanPromotion { from: from.to_owned(), secrets: keys.clone(), keys, prune: true })
 }

@@ -34,7 +34,7 @@ fn any_model() -> impl Strategy<Value = Model> {
     )
 }
 
-/// The ingredients of a wish. Files and edits lead towards `other`.
+/// The ingredients of a goal. Files and edits lead towards `other`.
 #[derive(Clone, Debug)]
 struct Choice {
     kind: usize,
@@ -51,7 +51,7 @@ fn any_choice() -> impl Strategy<Value = Choice> {
 }
 
 impl Choice {
-    fn wish(&self, model: &Model) -> Wish {
+    fn goal(&self, model: &Model) -> Goal {
         let (target, keys) = (self.namespaces[0], Vec::from_iter(self.keys.iter().map(|key| (*key).to_owned())));
         let wanted = |namespace: &'static str| self.other.entries.values().filter(move |it| it.namespace == namespace);
         match self.kind {
@@ -59,7 +59,7 @@ impl Choice {
                 let text = String::from_iter(wanted(target).map(|it| format!("{}: {}\n", it.key, it.value)));
                 let options =
                     FileOptions { prune: self.flag, allow_empty: true, secret_keys: keys, ..FileOptions::default() };
-                Wish::Files(vec![file(target, &text, options)])
+                Goal::Files(vec![file(target, &text, options)])
             }
             1 | 2 => {
                 let text = |namespace: &'static str| {
@@ -73,7 +73,7 @@ impl Choice {
                 folder(&Vec::from_iter(self.namespaces.iter().copied().zip(texts.iter().map(String::as_str))))
             }
             3 => promotion(self.namespaces[1], target, &self.keys),
-            4 => Wish::Rollback(
+            4 => Goal::Rollback(
                 target.into(),
                 PlanRollback { to: "then".into(), keys, keep_secrets: self.flag, by_revision: false },
             ),
@@ -88,9 +88,9 @@ impl Choice {
                     };
                     PlanEdit { key: key.to_owned(), set: wanted(target).find(|it| it.key == key).map(new) }
                 };
-                Wish::Edits(target.into(), KEYS.map(edit).into())
+                Goal::Edits(target.into(), KEYS.map(edit).into())
             }
-            _ => Wish::Emptiness(target.into()),
+            _ => Goal::Emptiness(target.into()),
         }
     }
 }
@@ -115,7 +115,7 @@ proptest! {
 
     #[test]
     fn a_plan_does_what_it_shows(model in any_model(), choice in any_choice(), apart in any::<bool>(), stop in 0..8_usize) {
-        let plan = model.plan(choice.wish(&model));
+        let plan = model.plan(choice.goal(&model));
         let states = model.run(&plan, &plan.direct(apart).writes);
         let end = states.last().unwrap_or(&model);
 
@@ -128,15 +128,15 @@ proptest! {
             let Some(step) = effect.step else { continue };
             let state = if effect.deletes() { &model } else { end };
             let reached = plan.reaches(&effect);
-            let shows = |heir: &&str| {
-                plan.family.lineage(heir)[1..].contains(&effect.namespace)
-                    && state.effective(heir).get(&step.key).is_some_and(|it| it.namespace == step.namespace)
+            let shows = |descendant: &&str| {
+                plan.family.lineage(descendant)[1..].contains(&effect.namespace)
+                    && state.effective(descendant).get(&step.key).is_some_and(|it| it.namespace == step.namespace)
             };
             prop_assert_eq!(&reached, &Vec::from_iter(BTreeSet::from(NAMESPACES).into_iter().filter(shows)));
-            shown.extend(reached.into_iter().map(|heir| (heir, effect.key)));
+            shown.extend(reached.into_iter().map(|descendant| (descendant, effect.key)));
         }
         for (namespace, key) in NAMESPACES.into_iter().flat_map(|it| KEYS.map(|key| (it, key))) {
-            // The heirs of a namespace with new parents follow it.
+            // The descendants of a namespace with new parents follow it.
             let follows = plan.family.lineage(namespace)[1..].iter().any(|it| plan.settings.contains_key(*it));
             if !shown.contains(&(namespace, key)) && !follows {
                 prop_assert_eq!(model.effective(namespace).remove(key), end.effective(namespace).remove(key));
@@ -148,12 +148,12 @@ proptest! {
             prop_assert!(keys(state).is_superset(&lasting), "a key is missing in {state:?}");
         }
 
-        let again = end.plan(choice.wish(&model));
+        let again = end.plan(choice.goal(&model));
         let is_secret = |step: &Step| model.hides_secrets && again.replaced(step).is_some_and(|old| old.secret);
         prop_assert!(again.settings.is_empty() && again.steps.iter().all(is_secret), "{:?}", again.steps);
 
         if let Some(stopped) = states.get(stop) {
-            let rest = stopped.plan(choice.wish(&model));
+            let rest = stopped.plan(choice.goal(&model));
             let resumed = stopped.run(&rest, &rest.direct(apart).writes).pop().unwrap_or(stopped.clone());
             // A new entry may be a secret because of one that it overrides for a part of the way only.
             let overrides_at_end = |entry: &Entry| {
@@ -186,7 +186,7 @@ proptest! {
 
     #[test]
     fn no_key_is_missing_while_a_draft_waits(model in any_model(), choice in any_choice()) {
-        let plan = model.plan(Choice { kind: 1, ..choice.clone() }.wish(&model));
+        let plan = model.plan(Choice { kind: 1, ..choice.clone() }.goal(&model));
         let end = model.run(&plan, &plan.direct(false).writes).pop().unwrap_or(model.clone());
         let mut route = plan.route(&BTreeSet::from([choice.namespaces[0]]), false);
         route.writes.push(Write::Entries(route.draft));

@@ -1,4 +1,4 @@
-//! What an import says about the way back of its file, and what comes back.
+//! What an import says about the round trip of its file, and what comes back.
 
 use confman_core::wire::Variables;
 
@@ -13,7 +13,7 @@ fn options(namespace: &str, name: &str) -> FileOptions {
 
 /// Plans an import, and writes it.
 fn import(model: &mut Model, text: &str, options: FileOptions) -> Plan {
-    let plan = model.plan(Wish::Files(vec![File::read(text.as_bytes(), options).unwrap()]));
+    let plan = model.plan(Goal::Files(vec![File::read(text.as_bytes(), options).unwrap()]));
     for op in plan.transaction(&Vec::from_iter(0..plan.steps.len())).ops {
         model.apply(op);
     }

@@ -114,7 +114,7 @@ proptest! {
     ) {
         let before = Model { hides_secrets: true, ..model };
         let edit = |(key, value): (&str, Option<&str>)| PlanEdit { key: key.to_owned(), set: value.map(new_value) };
-        let plan = before.plan(Wish::Edits(target.to_owned(), values.into_iter().map(edit).collect()));
+        let plan = before.plan(Goal::Edits(target.to_owned(), values.into_iter().map(edit).collect()));
         let ops = Vec::from_iter(plan.direct(false).batches().flat_map(|batch| plan.transaction(batch).ops));
         let mut after = before.clone();
         ops.iter().for_each(|op| after.apply(op.clone()));

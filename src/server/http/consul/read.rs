@@ -45,7 +45,7 @@ const LAST_CONTACT: HeaderName = HeaderName::from_static("x-consul-lastcontact")
 /// An entry with its name, and the namespace that shows it.
 pub(super) struct Named {
     pub name: String,
-    pub heir: Namespace,
+    pub descendant: Namespace,
     pub entry: Entry,
     /// Its `ModifyIndex`.
     pub index: u64,
@@ -289,8 +289,12 @@ pub(super) async fn named(state: &HttpState, tree: &mut Tree, prefix: &str) -> R
     let indexes = std::mem::take(&mut tree.entry_indexes);
     let sort = move || {
         let all = entries.into_iter().zip(indexes);
-        let all =
-            all.map(|((heir, entry), index)| Named { name: names::name_of(&heir, &entry.key), heir, entry, index });
+        let all = all.map(|((descendant, entry), index)| Named {
+            name: names::name_of(&descendant, &entry.key),
+            descendant,
+            entry,
+            index,
+        });
         let mut found = Vec::from_iter(all.filter(|it| it.name.starts_with(&prefix)));
         found.sort_by(|one, other| one.name.cmp(&other.name));
         found

@@ -31,7 +31,7 @@ limits! {
     WATCHED_PARENTS_MAX: usize = 4096;
 }
 
-/// The parents whose folders Spring reads at this node.
+/// The parents whose folders Spring reads at this node. The requests of all clients update them, under a lock.
 #[derive(Default)]
 pub(in crate::http) struct SpringWatches(Mutex<BTreeMap<ParentId, Parent>>);
 

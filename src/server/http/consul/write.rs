@@ -162,12 +162,12 @@ impl Writer {
     /// The value with the type of the entry, and with its labels unless it is inherited.
     async fn content(
         &self,
-        heir: &Namespace,
+        descendant: &Namespace,
         old: Option<&Entry>,
         value: String,
         flags: u64,
     ) -> Result<Content, Problem> {
-        let own_labels = old.filter(|old| old.namespace == *heir).and_then(|old| old.content.labels.clone());
+        let own_labels = old.filter(|old| old.namespace == *descendant).and_then(|old| old.content.labels.clone());
         let mut labels = own_labels.map(BTreeMap::from).unwrap_or_default();
         labels.remove(FLAGS);
         labels.extend((flags != 0).then(|| (FLAGS.to_owned(), flags.to_string())));
@@ -181,11 +181,11 @@ impl Writer {
     }
 
     /// The conditions under which the namespace still shows this entry. A comparison needs the role reader.
-    fn unchanged(&self, heir: &Namespace, key: &Key, entry: Option<&Entry>) -> Vec<Compare> {
+    fn unchanged(&self, descendant: &Namespace, key: &Key, entry: Option<&Entry>) -> Vec<Compare> {
         let compare =
             |namespace: &Namespace, revision| Compare { namespace: namespace.clone(), key: key.clone(), revision };
         let stored = entry.filter(|entry| self.caller.grants.allow(Role::Reader, &entry.namespace));
-        let absent = entry.is_none_or(|entry| entry.namespace != *heir).then(|| compare(heir, None));
+        let absent = entry.is_none_or(|entry| entry.namespace != *descendant).then(|| compare(descendant, None));
         absent.into_iter().chain(stored.map(|entry| compare(&entry.namespace, Some(entry.revision)))).collect()
     }
 
@@ -210,8 +210,8 @@ impl Writer {
         let (groups, scope) = (self.state.groups(), Arc::new(below(prefix, &self.reader())?));
         let mut tree = self.reader().linearizable().await?.tree(&scope, Detail::Names).await?;
         let found = named(&self.state, &mut tree, prefix).await?;
-        let is_own = |it: &&Named| it.heir == it.entry.namespace;
-        let own = BTreeSet::from_iter(found.iter().filter(is_own).map(|it| (&it.heir, &it.entry.key)));
+        let is_own = |it: &&Named| it.descendant == it.entry.namespace;
+        let own = BTreeSet::from_iter(found.iter().filter(is_own).map(|it| (&it.descendant, &it.entry.key)));
         if let Some(it) = found.iter().find(|it| !own.contains(&(&it.entry.namespace, &it.entry.key))) {
             return Err(inherited(&it.name, &it.entry));
         }

@@ -31,7 +31,8 @@ limits! {
 /// What the secrets of keys in the cluster begin with, so that secret scanners can find leaked ones.
 pub(crate) const SECRET_PREFIX: &str = "cfm_";
 
-/// The keys in the configuration file of this node.
+/// The keys in the configuration file of this node. Each request reads them and only a reload writes them, so they have
+/// a lock.
 pub struct KeyRing {
     with_roles: RwLock<KnownKeys>,
     for_backups: RwLock<KnownKeys>,

@@ -22,7 +22,8 @@ const SECOND: Duration = Duration::from_secs(1);
 pub(crate) struct Rates {
     /// 0 is no maximum.
     per_second_max: u32,
-    /// When each principal would have sent all its requests at exactly the maximum rate.
+    /// When each principal would have sent all its requests at exactly the maximum rate. A lock is cheaper than a
+    /// message for each request.
     paid_until: Mutex<BTreeMap<Payer, Monotonic>>,
 }
 

@@ -71,7 +71,7 @@ pub(crate) struct Context {
     pub uri: Uri,
     pub progress: Progress,
     pub disclosed: Disclosed,
-    /// See [`Context::warn`].
+    /// See [`Context::warn`]. Only one request uses the lock: its context must be `Sync`.
     warnings: Mutex<Vec<String>>,
     /// The span of the request. If this node does not record it, the span of the client.
     pub trace: Option<TraceContext>,

@@ -38,7 +38,9 @@ const SLOT_BYTES: usize = 512;
 
 pub(crate) struct Cache {
     host: Host,
+    /// All requests share a cache, so it has locks. No work is done under them.
     slots: Mutex<Slots>,
+    /// The lock covers only the exchange of the pointer.
     recompressed: Mutex<Spent>,
 }
 

@@ -154,10 +154,10 @@ pub(crate) fn entry(
     status: StatusCode,
     version_seen: Option<LogId>,
     entry: &model::Entry,
-    (heir, plain): (&model::Namespace, Option<&str>),
+    (descendant, plain): (&model::Namespace, Option<&str>),
 ) -> Response {
     let mut json = Vec::with_capacity(entry.content.value.len() + ENTRY_JSON_BYTES);
-    wire::EntryView { entry, members: None }.write_as(heir, plain, &mut json);
+    wire::EntryView { entry, members: None }.write_as(descendant, plain, &mut json);
     json_bytes(status, version_seen, json)
 }
 

@@ -110,7 +110,7 @@ pub(super) fn details(shown: ChangeView, recipient: Recipient<'_>) -> wire::Chan
 fn digest(shown: &ChangeView, Recipient { rights, level }: Recipient<'_>) -> String {
     let is_hidden = |op: &TxnOp| match op {
         TxnOp::Set { namespace, content, .. } => {
-            (content.is_erased() || content.unveiled().is_some()) && !rights.allow(Role::Secrets, namespace)
+            (content.is_erased() || content.unconcealed().is_some()) && !rights.allow(Role::Secrets, namespace)
         }
         TxnOp::Delete { .. } => false,
     };

@@ -288,7 +288,7 @@ async fn edit(state: HttpState, mut call: Call) -> Result<Response, Problem> {
 
 fn kept(old: &Draft, (namespace, key): (&Namespace, &Key)) -> Result<TxnOp, Problem> {
     let why = match old.txn.ops().iter().find(|op| op.name() == (namespace, key)) {
-        Some(TxnOp::Set { content, .. }) if content.unveiled().is_some() => "has a plain value for the secret",
+        Some(TxnOp::Set { content, .. }) if content.unconcealed().is_some() => "has a plain value for the secret",
         Some(op) => return Ok(op.clone()),
         None => "has no operation on",
     };

@@ -6,7 +6,7 @@ use confman_core::base::Level;
 use confman_core::base::limits::{RESPONSE_PART_BYTES, limits};
 use confman_core::host::Work;
 use confman_core::model::{Content, Entry};
-use confman_core::wire::{self, EntryList, EntryView, FileFormat, FileWriter, Slug, Unsayable};
+use confman_core::wire::{self, EntryList, EntryView, FileFormat, FileWriter, Slug, Unrepresentable};
 use confman_plans::formats::layout::Layout;
 use confman_plans::formats::spelling;
 use confman_service::features::Reader;
@@ -117,7 +117,7 @@ pub(crate) async fn in_memory(
         let entries = entries.into_iter().map(show).collect::<Result<Vec<_>, Problem>>()?;
         let entries = layout.merged(&entries, &ancestors);
         let name = if let Layout::Flat(format) = layout { format.as_str() } else { "this file" };
-        let text = layout.write(&entries, FILE_BYTES_MAX).map_err(|why| unsayable(name, why))?;
+        let text = layout.write(&entries, FILE_BYTES_MAX).map_err(|why| unrepresentable(name, why))?;
         within_limit(text.len()).map(|()| text)
     };
     let text = state.host().offload(Work::Compute, write).await.map_err(dated)?;
@@ -263,7 +263,7 @@ fn add(file: &mut FileWriter, entry: &Entry, format: FileFormat, disclosure: &Di
     let (label, keep) = wire::Variables::KEEP;
     let keeps_name = labels.as_ref().and_then(|labels| labels.get(label)) == Some(keep);
     file.add_named(key.as_str(), keeps_name, (*value_type).into(), plain(entry, disclosure)?.as_ref().unwrap_or(value))
-        .map_err(|why| unsayable(format.as_str(), why))?;
+        .map_err(|why| unrepresentable(format.as_str(), why))?;
     within_limit(file.bytes())
 }
 
@@ -276,7 +276,7 @@ fn plain(entry @ Entry { key, .. }: &Entry, disclosure: &Disclosure) -> Result<O
     Ok(plain)
 }
 
-fn unsayable(format: &str, Unsayable { keys, why }: Unsayable) -> Problem {
+fn unrepresentable(format: &str, Unrepresentable { keys, why }: Unrepresentable) -> Problem {
     let detail =
         format!("cannot be written as {format}: {why}. Use another format, or leave it out with prefix or type");
     Problem::new(Slug::InvalidValue, detail).member("keys", keys)

@@ -242,7 +242,7 @@ struct PageEncoder {
     shown: Option<Vec<&'static str>>,
     limit: usize,
     disclosure: Disclosure,
-    /// Of all parts so far.
+    /// Of all parts so far. They are encoded on other threads, hence the lock.
     withheld: Mutex<BTreeSet<String>>,
     /// Whether one of them had an item.
     has_items: AtomicBool,

@@ -14,7 +14,7 @@ use confman_core::model::{ChangeRequest, ChangeState, Key, Labels, Namespace, PA
 use confman_core::wire::{self, PlanFile, PlanNote, PlanRequest, PlanRevert, Slug, TxnOp};
 use confman_plans::formats::{self, Unreadable};
 use confman_plans::plan::{
-    self, Events, File, FileOptions, Listed, Pace, Revert, Secrets, Source, Unplanned, Wish, kind,
+    self, Events, File, FileOptions, Goal, Listed, Pace, Revert, Secrets, Source, Unplanned, kind,
 };
 use confman_service::features::{ReadOptions, Reader};
 use confman_service::replica::{Moment, PageRequest};
@@ -103,13 +103,13 @@ async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         }
     }
     let _turn = turn(&state).await?;
-    let wish = match host.offload(Work::Compute, move || wish(request)).await? {
-        Ok(wish) => wish,
+    let goal = match host.offload(Work::Compute, move || goal(request)).await? {
+        Ok(goal) => goal,
         Err(unreadable) => return Ok(shape::json(StatusCode::OK, None, &of_unreadable(unreadable))),
     };
     let left = Budget { reads: READS_MAX.get(), entries: ENTRIES_MAX.get(), bytes: BYTES_MAX.get() };
     let source = Node { state: &state, reader, left: Mutex::new(left) };
-    let plan = plan::make(&source, wish, Pace::Atomic).await.map_err(|unplanned| match unplanned {
+    let plan = plan::make(&source, goal, Pace::Atomic).await.map_err(|unplanned| match unplanned {
         Unplanned::Unread(problem) => problem,
         Unplanned::NoRevision(revision) => {
             Problem::new(Slug::NotFound, format!("no revision {revision} has changed anything that this key may read"))
@@ -159,12 +159,12 @@ fn take_check(request: &mut PlanRequest) -> Result<Option<Vec<TxnOp>>, Problem> 
 
 fn reverted_revision(request: &PlanRequest, revert: &PlanRevert) -> Result<LogId, Problem> {
     if !matches!(request, PlanRequest { file: None, edits: None, promote: None, rollback: None, parents: None, .. }) {
-        return Err(not_one_wish());
+        return Err(not_one_goal());
     }
     revert.revision.parse().map_err(|_| Problem::invalid("`revision` is one revision, like 5:42"))
 }
 
-fn not_one_wish() -> Problem {
+fn not_one_goal() -> Problem {
     Problem::invalid(format!("send one of file, edits, promote, rollback, revert, parents and check, like {EXAMPLE}"))
 }
 
@@ -181,12 +181,12 @@ fn encode(plan: plan::Plan) -> Result<Vec<u8>, Problem> {
     Ok(json)
 }
 
-fn wish(request: PlanRequest) -> Result<Result<Wish, Unreadable>, Problem> {
+fn goal(request: PlanRequest) -> Result<Result<Goal, Unreadable>, Problem> {
     if let Some(revert) = &request.revert {
         let also = revert.also.iter().map(|text| text.parse().ok()).collect::<Option<Vec<LogId>>>();
         let also = also.filter(|all| all.len() <= FURTHER_REVISIONS_MAX.get());
         let also = also.ok_or_else(|| Problem::invalid("`also` has up to 100 revisions, like 5:42"))?;
-        return Ok(Ok(Wish::Revert(Revert {
+        return Ok(Ok(Goal::Revert(Revert {
             revisions: also.into_iter().chain([reverted_revision(&request, revert)?]).collect(),
             within: request.namespace,
             includes_secrets: revert.secrets,
@@ -199,25 +199,25 @@ fn wish(request: PlanRequest) -> Result<Result<Wish, Unreadable>, Problem> {
     if let Some(parents) = parents {
         check_parents(&parents)?;
         let is_alone = file.is_none() && edits.is_none() && promote.is_none() && rollback.is_none();
-        return if is_alone { Ok(Ok(Wish::Parents(target()?, parents))) } else { Err(not_one_wish()) };
+        return if is_alone { Ok(Ok(Goal::Parents(target()?, parents))) } else { Err(not_one_goal()) };
     }
     Ok(Ok(match (file, edits, promote, rollback) {
-        (Some(file), None, None, None) => return Ok(read(file, namespace)?.map(|file| Wish::Files(vec![file]))),
+        (Some(file), None, None, None) => return Ok(read(file, namespace)?.map(|file| Goal::Files(vec![file]))),
         (None, Some(edits), None, None) if edits.len() > ENTRIES_MAX.get() => return Err(too_large()),
         (None, Some(edits), None, None) => {
             for labels in edits.iter().filter_map(|edit| edit.set.as_ref()?.labels.clone()) {
                 Labels::try_from(labels).map_err(|error| Problem::invalid(error.to_string()))?;
             }
-            Wish::Edits(target()?, edits)
+            Goal::Edits(target()?, edits)
         }
         (None, None, Some(promotion), None) if Some(&promotion.from) == namespace.as_ref() => {
             return Err(Problem::invalid("a promotion copies from one namespace to another"));
         }
         (None, None, Some(promotion), None) if promotion.keys.len() > ENTRIES_MAX.get() => return Err(too_large()),
-        (None, None, Some(promotion), None) => Wish::Promotion(target()?, promotion),
+        (None, None, Some(promotion), None) => Goal::Promotion(target()?, promotion),
         (None, None, None, Some(rollback)) if rollback.to.is_empty() => return Err(Problem::invalid("`to` is empty")),
-        (None, None, None, Some(rollback)) => Wish::Rollback(target()?, rollback),
-        _ => return Err(not_one_wish()),
+        (None, None, None, Some(rollback)) => Goal::Rollback(target()?, rollback),
+        _ => return Err(not_one_goal()),
     }))
 }
 
@@ -305,6 +305,7 @@ fn too_large() -> Problem {
 pub(super) struct Node<'a> {
     state: &'a HttpState,
     reader: Reader<'a>,
+    /// The reads of one plan share it, hence the lock.
     left: Mutex<Budget>,
 }
 

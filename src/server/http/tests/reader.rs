@@ -113,14 +113,15 @@ fn a_reader_checks_grants_and_revocation_whoever_calls_it() {
     let caller = rest.state.find_key(&hash_of(b"cfm_app")).expect("it was created");
     let context = Context::new(RequestId::default(), Default::default(), None);
     let reader = rest.world.run(rest.state.reader(&caller, &context).linearizable()).expect("it leads");
-    let (heir, secret) = (namespace("b"), Key::parse("k").expect("a key"));
-    let effective = EntryQuery { is_effective: true, ..EntryQuery::all(heir.clone()) };
+    let (descendant, secret) = (namespace("b"), Key::parse("k").expect("a key"));
+    let effective = EntryQuery { is_effective: true, ..EntryQuery::all(descendant.clone()) };
 
     let page = rest.world.run(reader.entries(&effective)).expect("it may read the heir");
-    let shown = Vec::from_iter(page.entries.into_iter().map(|entry| Reader::masked(entry, &heir).value));
+    let shown = Vec::from_iter(page.entries.into_iter().map(|entry| Reader::masked(entry, &descendant).value));
     assert_eq!(shown, ["", "plain"]);
     let then = ReadOptions { at: Some(Moment::Revision(page.revision)), is_effective: true };
-    let entry = rest.world.run(reader.entry(&heir, &secret, then)).expect("a read").value.expect("it is inherited");
+    let entry =
+        rest.world.run(reader.entry(&descendant, &secret, then)).expect("a read").value.expect("it is inherited");
     assert!(matches!(rest.world.run(reader.plain(&entry)), Err(Refusal::Hidden(..))));
     assert!(!context.disclosed.is_marked());
     assert!(matches!(rest.world.run(reader.entries(&EntryQuery::all(namespace("a")))), Err(Refusal::Forbidden(_))));

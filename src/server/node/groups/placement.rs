@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use confman_consensus::raft::{Member, MemberChange, MembershipRequest, RaftHandle, RaftStatus};
 use confman_core::base::limits::limits;
-use confman_core::base::{AlarmName, GroupId, NodeId, Subject, Trouble};
+use confman_core::base::{AlarmName, GroupId, LocalAlarm, NodeId, Subject};
 use confman_core::model::{GroupMembers, GroupOp, Registry};
 
 use super::Context;
@@ -53,7 +53,7 @@ pub(super) async fn run(context: Arc<Context>, group: GroupId, raft: RaftHandle)
         let now = host.clock.now();
         failing_since = (has_step && !is_done).then(|| failing_since.unwrap_or(now));
         let is_late = failing_since.is_some_and(|since| now.since(since) >= ALARM_AFTER.get());
-        alarm = is_late.then(|| alarm.take().unwrap_or_else(|| context.main.raised_troubles().raise(trouble(group))));
+        alarm = is_late.then(|| alarm.take().unwrap_or_else(|| context.main.raised_alarms().raise(late_move(group))));
         if is_done {
             host.sleep(STEP_PAUSE.get()).await;
         } else if is_late {
@@ -64,12 +64,12 @@ pub(super) async fn run(context: Arc<Context>, group: GroupId, raft: RaftHandle)
     }
 }
 
-fn trouble(group: GroupId) -> Trouble {
+fn late_move(group: GroupId) -> LocalAlarm {
     let detail = format!(
         "the move of group {group} waits for a node, and goes on by itself. If that node is not just catching up, repair \
          it, or choose other nodes with `confman group move`"
     );
-    Trouble::new(AlarmName::MoveWaits, detail).about(Subject::Cluster)
+    LocalAlarm::new(AlarmName::MoveWaits, detail).about(Subject::Cluster)
 }
 
 enum Step {

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use confman_consensus::raft;
 use confman_consensus::raft::{CopyDoesNotFit, GroupStorage, RaftHandle, RaftRole};
 use confman_core::base::limits::limits;
-use confman_core::base::{AlarmName, GroupId, LogId, Pauses, Term, Trouble};
+use confman_core::base::{AlarmName, GroupId, LocalAlarm, LogId, Pauses, Term};
 use confman_core::host::DiskWork;
 use confman_core::model::GroupState;
 use confman_service::routing::Readied;
@@ -46,7 +46,7 @@ struct Keeper {
     context: Arc<Context>,
     group: GroupId,
     sources: Sources,
-    /// Why the last copy has failed, until the pause after it.
+    /// Why the last copy has failed, until the pause after it. Only the keeper's own task takes the lock.
     failure: Mutex<Option<Failure>>,
 }
 
@@ -237,8 +237,8 @@ impl Keeper {
         );
         let pause = pauses.after_failure();
         let is_repeated = pause > RETRY_PAUSE.get();
-        let trouble = Trouble::new(AlarmName::ReplicaFailing, detail);
-        let _alarm = is_repeated.then(|| self.context.main.raised_troubles().raise(trouble));
+        let alarm = LocalAlarm::new(AlarmName::ReplicaFailing, detail);
+        let _alarm = is_repeated.then(|| self.context.main.raised_alarms().raise(alarm));
         self.context.host.sleep(pause).await;
     }
 

@@ -36,6 +36,7 @@ struct Inner {
     outer: Host,
     span: tracing::Span,
     is_muted: AtomicBool,
+    /// Tasks begin and end on any thread, where nothing can wait for a message.
     tasks: Arc<Mutex<Tasks>>,
     /// Each change of a file name holds a read lock, and fails if the value is true.
     is_closed: Arc<RwLock<bool>>,

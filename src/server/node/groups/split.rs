@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use confman_consensus::raft::RaftRole;
 use confman_core::base::limits::limits;
-use confman_core::base::{AlarmName, GroupId, NodeId, Subject, Trouble};
+use confman_core::base::{AlarmName, GroupId, LocalAlarm, NodeId, Subject};
 use confman_core::model::{GroupOp, Phase};
 use confman_service::replica::LeaderRequest;
 use confman_service::routing::Readied;
@@ -72,7 +72,7 @@ pub(super) async fn run(context: Arc<Context>) {
             let first = *split_since.get_or_insert(began);
             let late = voters.iter().zip(&answers).filter(|(_, answer)| **answer < Some(needed)).map(|(node, _)| *node);
             let is_late = began.since(first) >= ALARM_AFTER.get() && ready < voters.len();
-            alarm = is_late.then(|| context.main.raised_troubles().raise(trouble(group, late)));
+            alarm = is_late.then(|| context.main.raised_alarms().raise(late_split(group, late)));
             let is_due = |since| {
                 ready == answers.iter().flatten().count()
                     || began.since(since) >= since.since(first).max(STRAGGLER_WAIT_MIN.get())
@@ -89,11 +89,11 @@ pub(super) async fn run(context: Arc<Context>) {
     }
 }
 
-fn trouble(group: GroupId, late: impl Iterator<Item = NodeId>) -> Trouble {
+fn late_split(group: GroupId, late: impl Iterator<Item = NodeId>) -> LocalAlarm {
     let late = late.map(|node| format!("node {node}")).collect::<Vec<_>>().join(", ");
     let detail = format!(
         "the split for group {group} waits for {late}. Until it ends, no history is removed. If the copy is just large, \
          wait. Otherwise repair what the other alarms name, or use `confman group cancel`"
     );
-    Trouble::new(AlarmName::SplitWaits, detail).about(Subject::Cluster)
+    LocalAlarm::new(AlarmName::SplitWaits, detail).about(Subject::Cluster)
 }

@@ -20,7 +20,7 @@ use std::time::Duration;
 use confman_core::base::limits::limits;
 use confman_core::base::{AlarmName, GroupId, LogId, LogIndex};
 use confman_core::host::{Receivers, StoreError, Work};
-use confman_core::metrics::{Metrics, Subject, Trouble};
+use confman_core::metrics::{LocalAlarm, Metrics, Subject};
 use confman_core::model::{AuditEvent, Entry, EventFilter, Hook, Inheritance, Namespace, Role};
 use confman_storage::apply::model_view;
 use confman_storage::audit::{AuditRecord, AuditValue};
@@ -56,7 +56,7 @@ const OTHER_HOOKS: &str = "_OTHER";
 /// The next whole revisions after a position, for all hooks that are there.
 pub struct NewEvents {
     events: Vec<AuditEvent>,
-    /// Their namespaces that may have had heirs.
+    /// Their namespaces that may have had descendants.
     parents: BTreeSet<Namespace>,
     /// The last revision that was looked at. `None` if there was none.
     pub end: Option<LogId>,
@@ -145,7 +145,8 @@ pub struct Hooks {
     audit: Arc<AuditLog>,
     inherited: Arc<InheritedEvents>,
     options: HookOptions,
-    /// For each hook and group that this node serves, the number of failed attempts since the last delivery.
+    /// For each hook and group that this node serves, the number of failed attempts since the last delivery. A check
+    /// reads it and must not wait, hence the lock.
     failures: Mutex<BTreeMap<(String, GroupId), u32>>,
     /// The number of paused hooks, if this node leads group 0.
     paused: AtomicUsize,
@@ -191,23 +192,23 @@ impl Hooks {
     }
 
     /// They name no hook, because all readers see them.
-    pub(super) fn troubles(&self) -> Vec<Trouble> {
-        self.paused_trouble().into_iter().chain(self.failing_trouble()).collect()
+    pub(super) fn alarms(&self) -> Vec<LocalAlarm> {
+        self.paused_alarm().into_iter().chain(self.failing_alarm()).collect()
     }
 
-    fn failing_trouble(&self) -> Option<Trouble> {
+    fn failing_alarm(&self) -> Option<LocalAlarm> {
         let has_one = self.hook_failures().values().any(|failures| *failures >= ALARM_AFTER_FAILURES.get());
         let detail = "cannot deliver the events of a hook, and keeps trying. `confman hook list` shows which one";
-        has_one.then(|| Trouble::new(AlarmName::HooksFailing, detail))
+        has_one.then(|| LocalAlarm::new(AlarmName::HooksFailing, detail))
     }
 
-    fn paused_trouble(&self) -> Option<Trouble> {
+    fn paused_alarm(&self) -> Option<LocalAlarm> {
         let count = Some(self.paused.load(Ordering::Relaxed)).filter(|count| *count > 0)?;
         let detail = format!(
             "the restore has paused {count} of the hooks, and they send nothing. `confman hook list` shows them: set each \
              one again, or delete it"
         );
-        Some(Trouble::new(AlarmName::HooksPaused, detail).about(Subject::Cluster))
+        Some(LocalAlarm::new(AlarmName::HooksPaused, detail).about(Subject::Cluster))
     }
 
     /// The failures of hooks, as one scrape sees them. Hooks that it may not see are summed under one label, so that an
@@ -317,7 +318,7 @@ impl Hooks {
                 [(event.old_revision, old_value), (event.new_digest.map(|_| event.id.revision), new_value)]
             {
                 match (revision, &*value) {
-                    (_, AuditValue::Veiled(_)) => *value = AuditValue::Absent,
+                    (_, AuditValue::Concealed(_)) => *value = AuditValue::Absent,
                     (_, AuditValue::Plain(_)) if is_secret_now => *value = AuditValue::Absent,
                     (Some(revision), AuditValue::Absent) if !is_secret_now && !is_trimmed => {
                         let then = self.entries.entry(name, (Some(Moment::Revision(revision)), false), &any).await;

@@ -220,9 +220,9 @@ impl<'a> Reader<'a> {
         Ok(audience)
     }
 
-    /// An entry as the namespace `heir` shows it, without the value of a secret.
-    pub fn masked(entry: Entry, heir: &Namespace) -> wire::Entry {
-        wire::Entry::from(entry).inherited_by(heir.as_str())
+    /// An entry as the namespace `descendant` shows it, without the value of a secret.
+    pub fn masked(entry: Entry, descendant: &Namespace) -> wire::Entry {
+        wire::Entry::from(entry).inherited_by(descendant.as_str())
     }
 
     /// The plain text of a secret. `None` for another entry, and if the client does not want it.

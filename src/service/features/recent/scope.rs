@@ -6,13 +6,13 @@ use std::slice::from_ref;
 use confman_core::base::LogIndex;
 use confman_core::host::{Direction, StoreError};
 use confman_core::model::{Action, AuditEvent, Grants, Namespace, Role};
-use confman_storage::keys::{HeirsByAncestor, ParentsByNamespace, Space, StateView};
+use confman_storage::keys::{DescendantsByAncestor, ParentsByNamespace, Space, StateView};
 
 /// Some namespaces of a group, and what they inherit.
 pub(super) struct Scope<'a> {
     pub view: &'a StateView,
     selected: Selected<'a>,
-    heirs: HeirsByAncestor,
+    descendants: DescendantsByAncestor,
     /// The number of selected namespaces. `None` if that is all.
     count: Option<usize>,
 }
@@ -32,15 +32,15 @@ impl<'a> Scope<'a> {
         }
         let namespaces: Vec<_> = parents.keys().cloned().collect();
         let count = grants.iter().all(|grant| grant.prefix.is_some()).then_some(namespaces.len());
-        let heirs = view.heirs_by_ancestor(&namespaces, parents)?;
-        Ok(Scope { view, selected: Selected::Within(grants), heirs, count })
+        let descendants = view.descendants_by_ancestor(&namespaces, parents)?;
+        Ok(Scope { view, selected: Selected::Within(grants), descendants, count })
     }
 
     /// One namespace, without those below it.
     pub fn only(view: &'a StateView, namespace: &'a Namespace, inherits: bool) -> Result<Scope<'a>, StoreError> {
         let inheriting = if inherits { from_ref(namespace) } else { &[] };
-        let heirs = view.heirs_by_ancestor(inheriting, ParentsByNamespace::new())?;
-        Ok(Scope { view, selected: Selected::Only(namespace), heirs, count: Some(1) })
+        let descendants = view.descendants_by_ancestor(inheriting, ParentsByNamespace::new())?;
+        Ok(Scope { view, selected: Selected::Only(namespace), descendants, count: Some(1) })
     }
 
     /// Whether it is known to select at most this many namespaces.
@@ -65,7 +65,7 @@ impl<'a> Scope<'a> {
 
     /// Whether the namespace is selected, or has been an ancestor of a selected one.
     pub fn depends_on(&self, namespace: &Namespace) -> bool {
-        self.selects(namespace) || self.heirs.contains_key(namespace)
+        self.selects(namespace) || self.descendants.contains_key(namespace)
     }
 
     /// The events of one revision that the request sees.
@@ -78,7 +78,7 @@ impl<'a> Scope<'a> {
         for event in events.into_iter().filter(changes_configuration) {
             if let Some(namespace) = &event.namespace
                 && self.view.owns(namespace)
-                && (self.selects(namespace) || self.view.is_inherited(&self.heirs, &event)?)
+                && (self.selects(namespace) || self.view.is_inherited(&self.descendants, &event)?)
             {
                 visible.push(event);
             }
@@ -89,7 +89,7 @@ impl<'a> Scope<'a> {
     /// For each namespace that can have visible events, the index of its last event in a log before an index.
     pub fn last_events(&self, log: &StateView, before: LogIndex) -> Result<BTreeMap<Namespace, LogIndex>, StoreError> {
         let mut found = BTreeMap::new();
-        let mut unknown: Vec<_> = self.heirs.keys().cloned().collect();
+        let mut unknown: Vec<_> = self.descendants.keys().cloned().collect();
         match self.selected {
             Selected::Only(namespace) => unknown.push(namespace.clone()),
             Selected::Within(grants) => {

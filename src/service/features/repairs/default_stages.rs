@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::base::Level;
 use confman_core::model::{
-    Content, Hindsight, Namespace, Op, Policies, Policy, Qualifier, RolloutPlan, Step, TxnOp, Verdict, Write,
+    Assessment, Content, Namespace, Op, Policies, Policy, Qualifier, RolloutPlan, Step, TxnOp, Verdict, Write,
     with_descendants,
 };
 use confman_storage::apply::model_view;
@@ -50,7 +50,7 @@ pub(crate) struct DefaultStages {
     is_of_written: bool,
     /// The selections whose entries would change.
     affected: BTreeSet<Followed>,
-    /// What the history says about a way back, if a selection is affected.
+    /// What the history says about a revert, if a selection is affected.
     examined: Option<Examined>,
 }
 
@@ -103,15 +103,15 @@ impl Repairs {
         // An emergency needs no publisher here, because any writer may skip these stages.
         let flaw = if let Some(Verdict::NoRepair(flaw)) = verdict { Some(flaw) } else { None };
         let is_repair = may_be_repair && flaw.is_none();
-        let staged = Hindsight::Staged { flaw };
+        let staged = Assessment::Staged { flaw };
         let is_of_written = stages.is_of_written;
         let plan = stages.into_plan().filter(|_| !is_repair);
 
-        let mut hindsight = plan.is_some().then_some(staged);
+        let mut assessment = plan.is_some().then_some(staged);
         if let Op::Review(review) = &mut write.op {
             if let Step::Publish(_) = review.step {
                 if plan.is_none() || review.qualifier == Some(Qualifier::NoEvidence) {
-                    hindsight = Some(Hindsight::Unstaged);
+                    assessment = Some(Assessment::Unstaged);
                 }
             } else if review.step == Step::Revert || !is_of_written {
                 review.qualifier = plan.map(|plan| Qualifier::MinOutcomes(plan.min_outcomes, Some(Some(plan))));
@@ -122,10 +122,10 @@ impl Repairs {
         }
         // A repair needs only a writer, also under approvals. That verdict has not looked at default stages.
         let is_judged_repair =
-            matches!(write.hindsight.as_deref(), Some(Hindsight::Judged { verdict: Verdict::Repair, .. }));
-        match hindsight {
-            Some(Hindsight::Unstaged) if is_judged_repair => {}
-            Some(hindsight) => write.hindsight = Some(Box::new(hindsight)),
+            matches!(write.assessment.as_deref(), Some(Assessment::Judged { verdict: Verdict::Repair, .. }));
+        match assessment {
+            Some(Assessment::Unstaged) if is_judged_repair => {}
+            Some(assessment) => write.assessment = Some(Box::new(assessment)),
             None => {}
         }
         Ok(())

@@ -19,7 +19,7 @@ mod history;
 mod request;
 
 use confman_core::base::LogId;
-use confman_core::model::{Flaw, Hindsight, Key, Namespace, Op, Verdict};
+use confman_core::model::{Assessment, Flaw, Key, Namespace, Op, Verdict};
 
 pub(super) use self::default_stages::FindDefaultStages;
 pub use self::earlier::EarlierValue;
@@ -40,10 +40,10 @@ impl Repairs {
     }
 
     /// The verdict on an operation. `None` if it needs none.
-    pub(super) async fn judge(&self, op: &Op) -> Result<Option<Hindsight>, ReadError> {
+    pub(super) async fn judge(&self, op: &Op) -> Result<Option<Assessment>, ReadError> {
         let Some((home, request)) = ExamineWrite::of(op) else { return Ok(None) };
         let Some(examined) = self.rollouts.ask_owner(home, &newest(), request).await? else { return Ok(None) };
-        Ok(Some(Hindsight::Judged { at: examined.at, verdict: self.weigh(&examined).await? }))
+        Ok(Some(Assessment::Judged { at: examined.at, verdict: self.weigh(&examined).await? }))
     }
 
     /// The verdict of the history, and of the reports if they can change it.

@@ -43,7 +43,7 @@ type SchemaName = (Namespace, String);
 pub(crate) struct SchemaChecks {
     /// Whether apply has asked for a check. Until then, writes pay nothing for schemas.
     is_needed: AtomicBool,
-    /// With the revision of the policy.
+    /// With the revision of the policy. All writes share this cache.
     compiled: Mutex<BTreeMap<SchemaName, (LogId, Compiled)>>,
 }
 
@@ -234,16 +234,16 @@ fn subject(view: &StateView, write: &Write) -> Result<(Checked, Subject), StoreE
     // Apply refuses an erased value.
     for mut value in values.into_iter().filter(|(.., content)| !content.is_erased()) {
         // A violation must not quote an earlier value of a secret.
-        if write.op.restores_veiled_value(&view)? {
-            value.2.veil();
+        if write.op.restores_concealed_value(&view)? {
+            value.2.conceal();
         }
         let matching = policies.matching(&value.0, &value.1).map(|(prefix, pattern)| (prefix.clone(), pattern.clone()));
         let matching = Vec::from_iter(BTreeSet::from_iter(matching));
         subject.add(&view, value, matching)?;
     }
     let named = policies.policies.with_schemas();
-    let heirs = policies.heirs;
-    Ok((Checked { policies: named, source, violations: Vec::new(), heirs }, subject))
+    let descendants = policies.descendants;
+    Ok((Checked { policies: named, source, violations: Vec::new(), descendants }, subject))
 }
 
 /// What these schemas, each with the prefix of its policy, say about one value.
@@ -261,7 +261,7 @@ pub(crate) fn violations(
         message,
     };
     let opened = match keys {
-        _ if let Some(plain) = content.unveiled() => Some(plain.to_owned()),
+        _ if let Some(plain) = content.unconcealed() => Some(plain.to_owned()),
         Keys::Open(keys) if content.is_sealed => keys.open((namespace, key), &content.value).ok(),
         _ => None,
     };

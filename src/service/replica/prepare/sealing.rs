@@ -127,11 +127,11 @@ fn exposed(view: &StateView, write: &Write) -> Result<NewValues, StoreError> {
     let NewValues { values: all, source } = NewValues::of(&model_view(view), &write.op)?;
     let assignments: Vec<_> = all.iter().map(|(namespace, key, content)| (namespace, key, content)).collect();
     let overrides = secret_overrides(&model_view(view), write, &assignments)?;
-    let is_veiled = write.op.restores_veiled_value(&model_view(view))?;
+    let is_concealed = write.op.restores_concealed_value(&model_view(view))?;
     let mut values = Vec::new();
     for (namespace, key, content) in all.into_iter().filter(|(.., content)| !content.is_sealed) {
         let is_secret = view.read_entry(&namespace, &key)?.is_some_and(|entry| entry.content.is_sealed);
-        if is_secret || is_veiled || overrides.contains(&(namespace.clone(), key.clone())) {
+        if is_secret || is_concealed || overrides.contains(&(namespace.clone(), key.clone())) {
             values.push((namespace, key, content));
         }
     }

@@ -101,7 +101,7 @@ impl ApiHandle {
         let limit = page.limit;
         let page = self.look(&view, move |view| {
             let mut found = view.read_history(&namespace, &key, before, limit, PAGE_ITEMS_BYTES.get())?;
-            view.veil_history(&mut found.states)?;
+            view.conceal_history(&mut found.states)?;
             let last = found.states.last().filter(|_| found.more);
             let next = last.map(|last| Position::BeforeIndex(last.revision().index));
             let next_cursor = Cursor::of_next_page(view, revision, next, &query)?;

@@ -17,6 +17,7 @@ limits! {
     PAUSE_MAX: Duration = Duration::from_millis(250);
 }
 
+/// Each write in progress updates these times, under a lock that covers nothing else.
 #[derive(Default)]
 pub(crate) struct Pacing(Mutex<Times>);
 

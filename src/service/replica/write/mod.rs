@@ -173,7 +173,8 @@ pub(crate) struct WritePath {
     large: Semaphore,
     pacing: Pacing,
     schemas: Arc<SchemaChecks>,
-    /// A new policy or new parents hold other writes back, once those have overtaken their check.
+    /// A new policy or new parents hold other writes back, once those have overtaken their check. The lock guards no
+    /// data.
     turn: RwLock<()>,
     erasures: Erasures,
 }

@@ -1,10 +1,10 @@
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use confman_consensus::raft::Member;
 use confman_core::base::limits::limits;
 use confman_core::base::{LogIndex, Monotonic, NodeId, TraceContext};
-use confman_core::host::{Host, Rng, Span, SpanKind, Traces};
+use confman_core::host::{Host, SharedRng, Span, SpanKind, Traces};
 use confman_core::model::Write;
 use rand::RngExt;
 
@@ -32,7 +32,7 @@ pub struct TraceExport {
 struct Active {
     traces: Arc<dyn Traces>,
     sample_percent: u64,
-    rng: Mutex<Rng>,
+    rng: SharedRng,
 }
 
 /// A span that has not ended.
@@ -48,7 +48,7 @@ impl Tracer {
         let active = export.map(|TraceExport { traces, sample_percent }| Active {
             traces,
             sample_percent,
-            rng: Mutex::new(host.entropy.fork("trace")),
+            rng: SharedRng::new(host.entropy.fork("trace")),
         });
         Tracer { host: host.clone(), active }
     }
@@ -59,7 +59,7 @@ impl Tracer {
         if parent.is_some() {
             return self.begin(parent, SpanKind::Server);
         }
-        let mut rng = active.rng.lock().expect("no holder of this lock panics");
+        let mut rng = active.rng.lock();
         let context = TraceContext { trace: rng.random(), span: rng.random(), sampled: true };
         let is_sampled = rng.random_range(0..100) < active.sample_percent;
         let begin = self.host.clock.now();
@@ -70,7 +70,7 @@ impl Tracer {
     pub(crate) fn begin(&self, parent: Option<TraceContext>, kind: SpanKind) -> Option<OpenSpan> {
         let active = self.active.as_ref()?;
         let parent = parent.filter(|parent| parent.sampled)?;
-        let span = active.rng.lock().expect("no holder of this lock panics").random();
+        let span = active.rng.lock().random();
         let context = TraceContext { span, ..parent };
         Some(OpenSpan { context, parent: Some(parent.span), kind, begin: self.host.clock.now() })
     }
@@ -91,7 +91,7 @@ impl Tracer {
         let host = self.host.clone();
         let traces = active.traces.clone();
         // The steps have consecutive ids.
-        let first_id: u64 = active.rng.lock().expect("no holder of this lock panics").random();
+        let first_id: u64 = active.rng.lock().random();
         self.host.spawn("trace-write", async move {
             host.sleep(FOLLOWERS_WAIT.get()).await;
             let steps = consensus.steps(index).unwrap_or_default();

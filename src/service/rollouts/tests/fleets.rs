@@ -136,7 +136,7 @@ fn that_time_outlasts_the_reports_and_the_leader() {
 }
 
 #[test]
-fn a_habit_does_not_excuse_many_more_deaths() {
+fn a_baseline_does_not_excuse_many_more_deaths() {
     let mut world = World::new(2, 50).with_parents();
     let end = world.run(|world| world.end(None, Some(1), |process| process.age == 25 || process.exposure == Some(1)));
     assert_eq!(end, "1 of 1 canaries failed (1 vanished)");
@@ -255,7 +255,7 @@ fn a_stage_waits_for_its_outcomes() {
 }
 
 #[test]
-fn the_only_worker_of_a_server_needs_no_habit_to_be_recycled() {
+fn the_only_worker_of_a_server_needs_no_baseline_to_be_recycled() {
     let mut world = World::new(1, 100);
     world.prefix = "server/";
     world.processes[0].prefix = "server/";
@@ -362,7 +362,7 @@ fn the_past_of_a_canary_outlasts_the_early_loss_of_its_reports() {
 }
 
 #[test]
-fn a_new_instance_has_the_habit_of_the_canaries() {
+fn a_new_instance_has_the_baseline_of_the_canaries() {
     let mut world = World::new(2, 100).with_parents();
     let end = world.run(|world| {
         if world.time == START + 5 {

@@ -3,7 +3,7 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use confman_core::base::RaisedTroubles;
+use confman_core::base::RaisedAlarms;
 use confman_core::base::limits::limits;
 use confman_core::host::{Host, Store, StoreError, Work};
 
@@ -32,8 +32,8 @@ impl ApplyHandle {
     }
 
     /// Where the tasks of this replica say that they wait, or keep failing.
-    pub fn raised_troubles(&self) -> RaisedTroubles {
-        lock(&self.published).troubles.clone()
+    pub fn raised_alarms(&self) -> RaisedAlarms {
+        lock(&self.published).alarms.clone()
     }
 
     /// See [`Store::merge_needs_bytes`].

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use confman_core::base::Level;
 use confman_core::host::fake::{CountingView, Reads};
-use confman_core::model::{self, Grant, Grants, HeirRules, Outcome, Policy, ResourceKind, Role, Rule, Settings, View};
+use confman_core::model::{
+    self, DescendantRules, Grant, Grants, Outcome, Policy, ResourceKind, Role, Rule, Settings, View,
+};
 use proptest::prelude::*;
 
 use super::*;
@@ -100,7 +102,7 @@ fn any_op() -> impl Strategy<Value = Op> {
 }
 
 /// The outcomes, and the rules of each namespace, if an operation is inserted.
-async fn rules_with(inserted: Op, at: usize, ops: &[Op], batch: usize) -> (Vec<Applied>, Vec<HeirRules>) {
+async fn rules_with(inserted: Op, at: usize, ops: &[Op], batch: usize) -> (Vec<Applied>, Vec<DescendantRules>) {
     let mut all = vec![raise(Level::EVIDENCE)];
     all.extend(NAMES.map(|name| parents(name, &[])));
     all.extend(ops[..at].iter().cloned().chain([inserted]).chain(ops[at..].iter().cloned()));
@@ -113,9 +115,9 @@ async fn rules_with(inserted: Op, at: usize, ops: &[Op], batch: usize) -> (Vec<A
         homes.extend(state.resources(kind.byte, usize::MAX).unwrap().into_iter().filter_map(|record| record.id.home));
     }
     let rules = NAMES.map(namespace).map(|name| {
-        let rules = HeirRules::of(&state, &name).unwrap();
-        assert_eq!(homes.contains(&name), rules != HeirRules::default(), "the rows of {name}");
-        let for_key = HeirRules::for_keys(&state, &name, [&key("k")]).unwrap().unwrap_or_default().0;
+        let rules = DescendantRules::of(&state, &name).unwrap();
+        assert_eq!(homes.contains(&name), rules != DescendantRules::default(), "the rows of {name}");
+        let for_key = DescendantRules::for_keys(&state, &name, [&key("k")]).unwrap().unwrap_or_default().0;
         let matches = |rule: &&Rule| matches!(rule, Rule::Schema { pattern, .. } if pattern != "l");
         assert!(rules.binding.keys().filter(matches).eq(for_key.binding.keys().filter(matches)));
         rules

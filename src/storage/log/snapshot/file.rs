@@ -10,7 +10,7 @@ use confman_core::host::{File, Files};
 use super::format::SnapshotRows;
 use super::{LogError, SnapshotMeta};
 
-/// The names of files to be removed.
+/// The names of files to be removed. A file adds its name when it is dropped, which cannot wait for a message.
 #[derive(Clone, Default)]
 pub struct Garbage(Arc<Mutex<Vec<String>>>);
 

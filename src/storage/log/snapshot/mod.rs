@@ -21,6 +21,7 @@ mod stream;
 mod tests;
 
 use std::io;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
@@ -60,10 +61,11 @@ pub struct Snapshots {
 struct Inner {
     host: Host,
     group: GroupId,
+    /// The lock covers only a clone or an exchange.
     current: Mutex<Option<SnapshotFile>>,
     /// Held while a file becomes the current one.
     publishing: tokio::sync::Mutex<()>,
-    temporaries: Mutex<u64>,
+    temporaries: AtomicU64,
     /// Temporary files that are no longer in use, to be removed.
     garbage: file::Garbage,
 }
@@ -115,7 +117,7 @@ impl Snapshots {
             group,
             current: Mutex::new(current),
             publishing: tokio::sync::Mutex::new(()),
-            temporaries: Mutex::new(0),
+            temporaries: AtomicU64::new(0),
             garbage: file::Garbage::default(),
         };
         Ok(Snapshots { inner: Arc::new(inner) })
@@ -251,9 +253,8 @@ impl Snapshots {
 
     /// A name that no file has had since this node started.
     fn temporary_path(&self, meta: &SnapshotMeta) -> String {
-        let mut temporaries = self.inner.temporaries.lock().expect("no panic under this lock");
-        *temporaries += 1;
-        format!("{}.{temporaries}.tmp", path(self.inner.group, meta.last))
+        let number = self.inner.temporaries.fetch_add(1, Ordering::Relaxed) + 1;
+        format!("{}.{number}.tmp", path(self.inner.group, meta.last))
     }
 
     /// Gives a complete, synced file its final name, unless the current snapshot is at least as new. Returns the

@@ -9,11 +9,11 @@ use serde_json::{Value, json};
 use super::Life;
 use crate::model::Model;
 use crate::model::audit::Audit;
+use crate::model::conceal::{Known, Recipient};
 use crate::model::environments::is_secret;
 use crate::model::erasure::Applied;
 use crate::model::pattern::{Variables, any, brief, optional, some_text};
 use crate::model::state::{Change, Cut, Id, text};
-use crate::model::veil::{Known, Recipient};
 use crate::receiver::Message;
 
 /// These actions are the type of a message only if it has no other.
@@ -139,7 +139,7 @@ impl Model {
                 _ if hook["values"] == false => event[member] = Value::Null,
                 None => {}
                 Some(_) if is_secret_now => event[member] = Value::Null,
-                Some(entry) if state.is_veiled(logs, entry, &sender.applied) == Known::Yes => {
+                Some(entry) if state.is_concealed(logs, entry, &sender.applied) == Known::Yes => {
                     event[member] = Value::Null;
                     trimmed.raise(Trimmed::Maybe);
                 }

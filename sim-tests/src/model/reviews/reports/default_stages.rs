@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use confman_core::base::GroupId;
-use confman_core::model::Hindsight;
+use confman_core::model::Assessment;
 use serde_json::json;
 
 use super::Reports;
@@ -48,7 +48,7 @@ impl Reports<'_> {
         // The node reads its own state, which may be old.
         let known = self.model.shown_with_default_stages(exchange).filter(|_| at.group() == GroupId::MAIN);
         let states = self.model.states_since(&names[0].0, known.unwrap_or_default(), logged.seen);
-        if matches!(logged.hindsight, Some(Hindsight::Staged { .. })) {
+        if matches!(logged.assessment, Some(Assessment::Staged { .. })) {
             let may_have = states.iter().any(|cut| self.may_have_canary(&names, cut, &collection));
             return if may_have { Ok(()) } else { Err("it reaches no instance under default stages".to_owned()) };
         }

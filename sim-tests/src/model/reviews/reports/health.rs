@@ -33,7 +33,7 @@ impl Stage<'_> {
 }
 
 impl Reports<'_> {
-    /// False for a canary that has lost a process, because its time then depends on habits.
+    /// False for a canary that has lost a process, because its time then depends on baselines.
     pub(super) fn must_be_healthy(
         &self,
         canary: &Value,

@@ -109,7 +109,7 @@ impl<V: View> Transition<'_, V> {
         };
         let mut shown = ChangeView::during(self.view, &record, Some(self.at))?;
         if self.view.level() >= Level::PRIVATE_PAST {
-            shown.veil_new_secrets(&self.keys);
+            shown.conceal_new_secrets(&self.keys);
         }
         // No client gets the outcome of a leader's step.
         let is_of_leader = matches!(&self.command.write.op, Op::Rollout { step, .. } if step.is_of_leader());

@@ -4,7 +4,7 @@ use super::{Stepped, Subject, refuse, unless};
 use crate::model::apply::Transition;
 use crate::model::rollout::RolloutAttempt;
 use crate::model::{
-    ChangeRequest, ChangeState, Denial, Draft, Hindsight, Policies, Role, RolloutPlan, Shortcut, TxnOp, Verdict, View,
+    Assessment, ChangeRequest, ChangeState, Denial, Draft, Policies, Role, RolloutPlan, Shortcut, TxnOp, Verdict, View,
 };
 
 impl<V: View> Transition<'_, V> {
@@ -53,7 +53,7 @@ impl<V: View> Transition<'_, V> {
         }
         unless(self.refused_by_default_stages())?;
         // A writer could make the same write directly.
-        let is_unstaged = self.command.write.hindsight.as_deref() == Some(&Hindsight::Unstaged);
+        let is_unstaged = self.command.write.assessment.as_deref() == Some(&Assessment::Unstaged);
         let is_free = is_unstaged && !policies.require_stages() && policies.approvals() == 0;
         self.must_have_role(if is_free { Role::Writer } else { Role::Publisher }, subject)
     }

@@ -77,7 +77,7 @@ fn a_repeat_returns_an_identical_outcome() {
             once,
             credential: None,
             clearance: None,
-            hindsight: None,
+            assessment: None,
             findings: None,
         };
         let request_id = RequestId::parse("r").unwrap();
@@ -124,7 +124,7 @@ fn a_repeat_returns_an_identical_outcome() {
     let fingerprint = Fingerprint::of_request(&asked[0].0, &none);
     let write = Write {
         clearance: None,
-        hindsight: None,
+        assessment: None,
         findings: None,
         op: asked[10].0.clone(),
         condition: none.clone(),

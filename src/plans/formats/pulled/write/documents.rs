@@ -42,7 +42,7 @@ fn block(out: &mut String, node: &Node, level: usize, is_after_dash: bool) -> Op
     match &node.kind {
         Kind::Scalar { text, is_plain: false } => out.push_str(&scalars::text(text, level)),
         // YAML 1.1 reads `1e6` as a string.
-        Kind::Scalar { text, .. } if dialect::doubt(text).is_some() => out.extend(["!!float ", text]),
+        Kind::Scalar { text, .. } if dialect::ambiguity(text).is_some() => out.extend(["!!float ", text]),
         Kind::Scalar { text, .. } => out.push_str(text),
         Kind::List(items) if items.is_empty() => out.push_str("[]"),
         Kind::Map(members) if members.is_empty() => out.push_str("{}"),

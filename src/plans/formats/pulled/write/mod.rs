@@ -69,7 +69,7 @@ pub fn write(settings: &Settings, entries: &[Entry]) -> String {
     let typed = plain.iter().filter(|entry| match entry.value_type {
         ValueType::Json | ValueType::Yaml => true,
         // YAML 1.1 reads `1e6` as a string, and another notation would be another value.
-        ValueType::Number => dialect::doubt(&entry.value).is_some(),
+        ValueType::Number => dialect::ambiguity(&entry.value).is_some(),
         ValueType::String | ValueType::Boolean => false,
     });
     section("types", typed.map(|it| format!("  {}: {}\n", line(&it.key), it.value_type.as_str())).collect());

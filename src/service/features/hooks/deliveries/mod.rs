@@ -29,6 +29,7 @@ limits! {
 /// The hooks that a replica serves, by name.
 struct Deliveries {
     duties: Duties,
+    /// Each courier is a task that updates its progress here, under the lock.
     served: Mutex<BTreeMap<String, Served>>,
 }
 

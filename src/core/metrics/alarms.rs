@@ -1,19 +1,19 @@
-//! The checks that find the troubles of a node.
+//! The checks that find the alarms of a node.
 
 use std::sync::{Arc, Mutex, Weak};
 
 use super::Metrics;
-use crate::base::Trouble;
+use crate::base::LocalAlarm;
 
-type Check = Arc<dyn Fn() -> Vec<Trouble> + Send + Sync>;
+type Check = Arc<dyn Fn() -> Vec<LocalAlarm> + Send + Sync>;
 
 /// The checks of one node.
 #[derive(Clone, Default)]
 pub(super) struct Checks(Arc<Mutex<Vec<Check>>>);
 
 impl Metrics {
-    /// Adds a check that returns the current troubles of a part of the node. It runs for each report, and must not wait.
-    pub fn register_check<T: IntoIterator<Item = Trouble>>(&self, check: impl Fn() -> T + Send + Sync + 'static) {
+    /// Adds a check that returns the current alarms of a part of the node. It runs for each report, and must not wait.
+    pub fn register_check<T: IntoIterator<Item = LocalAlarm>>(&self, check: impl Fn() -> T + Send + Sync + 'static) {
         let check = Arc::new(move || Vec::from_iter(check()));
         self.checks.0.lock().expect("no holder of this lock panics").push(check);
     }
@@ -23,7 +23,7 @@ impl Metrics {
     }
 
     #[cfg(any(test, feature = "testing"))]
-    pub fn troubles(&self) -> Vec<Trouble> {
+    pub fn alarms(&self) -> Vec<LocalAlarm> {
         self.checks().run()
     }
 }
@@ -33,7 +33,7 @@ impl Metrics {
 pub struct WeakChecks(Weak<Mutex<Vec<Check>>>);
 
 impl WeakChecks {
-    pub fn run(&self) -> Vec<Trouble> {
+    pub fn run(&self) -> Vec<LocalAlarm> {
         let checks = self.0.upgrade().map(|checks| checks.lock().expect("no holder of this lock panics").clone());
         checks.iter().flatten().flat_map(|check| check()).collect()
     }

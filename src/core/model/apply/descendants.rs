@@ -8,7 +8,7 @@ use crate::model::{Action, Namespace, Notes, Op, Policies, Policy, Resource, Vie
 
 impl<V: View> Transition<'_, V> {
     /// After an override, adds an event to each descendant that needs approvals or stages, and to the policies that want them.
-    pub(super) fn tell_reviewed_heirs(&mut self) -> Result<(), V::Error> {
+    pub(super) fn tell_reviewed_descendants(&mut self) -> Result<(), V::Error> {
         let Some(reason) = self.notes.override_reason.clone().filter(|_| self.has_teams()) else { return Ok(()) };
         let is_of_parents = matches!(self.command.write.op, Op::Settings(_));
         let is_inherited = |action| is_of_parents || matches!(action, Action::ConfigSet | Action::ConfigDelete);
@@ -16,11 +16,11 @@ impl<V: View> Transition<'_, V> {
         let sources = BTreeSet::from_iter(events.filter_map(|event| event.namespace.clone()));
         let mut told = BTreeMap::<Namespace, BTreeSet<&str>>::new();
         for source in &sources {
-            for heir in descendants_of(self.view, source)? {
-                let policies = Policies::above(self.view, [&heir])?.0.into_iter();
+            for descendant in descendants_of(self.view, source)? {
+                let policies = Policies::above(self.view, [&descendant])?.0.into_iter();
                 let skipped = policies.filter(|(_, (_, policy))| policy.approvals > 0 || policy.requires_stages());
                 let prefixes = skipped.map(|(prefix, _)| prefix);
-                for namespace in prefixes.flat_map(|prefix| [prefix, heir.clone()]).filter(|it| it != source) {
+                for namespace in prefixes.flat_map(|prefix| [prefix, descendant.clone()]).filter(|it| it != source) {
                     told.entry(namespace).or_default().insert(source.as_str());
                 }
             }

@@ -16,14 +16,14 @@ use crate::model::writes::Writing;
 type Rule = (String, Option<String>);
 
 #[derive(Default)]
-pub struct Heirs {
+pub struct Descendants {
     /// By policy and rule: whether the author of the connection could write the ancestor.
     binds: BTreeMap<(String, Rule), bool>,
-    /// The last change of [`Heirs::distinct`].
+    /// The last change of [`Descendants::distinct`].
     pub since: LogId,
 }
 
-impl Heirs {
+impl Descendants {
     /// The first policy with each rule.
     fn distinct(&self) -> BTreeMap<(&Rule, bool), &String> {
         self.binds.iter().rev().map(|((prefix, rule), binds)| ((rule, *binds), prefix)).collect()
@@ -64,12 +64,12 @@ impl Writing<'_> {
         }
         let before = self.logs.cut(at.group(), at.index.0 - 1);
         for ancestor in own.into_iter().filter(|_| !self.stamp.is_dry_run) {
-            let (old, state) = (self.state.heirs.remove(&ancestor).unwrap_or_default(), &*self.state);
+            let (old, state) = (self.state.descendants.remove(&ancestor).unwrap_or_default(), &*self.state);
             let is_connected = |rule: &(String, Rule)| match write {
                 Write::SetNamespace { path, .. } => {
                     [&before, &now].map(|cut| state.sources(path, cut).contains(&ancestor)) == [false, true]
                         && (is_within(path, &rule.0)
-                            || state.heirs.get(path).is_some_and(|it| it.binds.get(rule) == Some(&true)))
+                            || state.descendants.get(path).is_some_and(|it| it.binds.get(rule) == Some(&true)))
                 }
                 _ => !old.binds.contains_key(rule),
             };
@@ -78,11 +78,11 @@ impl Writing<'_> {
                 .filter(|it| !is_within(&ancestor, &it.0));
             let binds =
                 all.map(|it| (it.clone(), old.binds.get(&it) == Some(&true) || (may_write && is_connected(&it))));
-            let mut new = Heirs { binds: binds.collect(), since: old.since };
+            let mut new = Descendants { binds: binds.collect(), since: old.since };
             if new.distinct() != old.distinct() {
                 new.since = at;
             }
-            self.state.heirs.insert(ancestor, new);
+            self.state.descendants.insert(ancestor, new);
         }
         Ok(())
     }
@@ -91,11 +91,11 @@ impl Writing<'_> {
     fn with_rules<'r>(
         &self,
         namespace: &str,
-        of_heirs: impl Iterator<Item = (&'r String, &'r Rule)>,
+        of_descendants: impl Iterator<Item = (&'r String, &'r Rule)>,
     ) -> BTreeMap<String, Value> {
         let above = Policies::above(self.state, &self.now(), [namespace]).0.into_iter();
         let mut all = BTreeMap::from_iter(above.map(|(prefix, policy)| (prefix, policy.clone())));
-        for (prefix, (name, schema)) in of_heirs {
+        for (prefix, (name, schema)) in of_descendants {
             let whole = self.state.latest(&Id::Policy(prefix.clone())).expect("a rule has a policy");
             let policy = all.entry(prefix.clone()).or_insert_with(|| json!({ "revision": whole["revision"] }));
             match schema {
@@ -108,13 +108,19 @@ impl Writing<'_> {
 
     /// All that binds a namespace, by the prefix of its policy.
     pub(super) fn binding_policies(&self, namespace: &str) -> BTreeMap<String, Value> {
-        let binding = self.state.heirs.get(namespace).into_iter().flat_map(|heirs| &heirs.binds).filter(|it| *it.1);
+        let binding = self
+            .state
+            .descendants
+            .get(namespace)
+            .into_iter()
+            .flat_map(|descendants| &descendants.binds)
+            .filter(|it| *it.1);
         self.with_rules(namespace, binding.map(|((prefix, rule), _)| (prefix, rule)))
     }
 
     /// The policies that the write of an entry is checked against. Of descendants, each matching schema counts once.
     pub(super) fn checking(&self, namespace: &str, key: &str) -> BTreeMap<String, Value> {
-        let distinct = self.state.heirs.get(namespace).into_iter().flat_map(Heirs::distinct);
+        let distinct = self.state.descendants.get(namespace).into_iter().flat_map(Descendants::distinct);
         let matching = distinct.filter(|((rule, binds), _)| *binds && matches(&rule.0, key));
         let mut all = self.with_rules(namespace, matching.map(|((rule, _), prefix)| (prefix, rule)));
         all.retain(|_, policy| schemas(policy).next().is_some());
@@ -131,8 +137,8 @@ impl Writing<'_> {
         let (state, now) = (&*self.state, &self.now());
         let written =
             |of: &str, key: &str| ops.iter().find(|(it, _)| it.0 == of && it.1 == key).map(|op| op.1.is_some());
-        let keeps = |heir: &str, key: &str| {
-            let mut next = vec![heir.to_owned()];
+        let keeps = |descendant: &str, key: &str| {
+            let mut next = vec![descendant.to_owned()];
             while let Some(source) = next.pop() {
                 if written(&source, key).unwrap_or(state.latest(&Id::Entry((source.clone(), key.to_owned()))).is_some())
                 {
@@ -148,12 +154,14 @@ impl Writing<'_> {
         for (prefix, policy) in self.binding_policies(namespace) {
             let keys = items(&policy["required"]).iter().map(text);
             for key in keys.filter(|key| parents.is_some() || written(namespace, key) == Some(false)) {
-                let mut heirs = state
+                let mut descendants = state
                     .descendants(namespace, now)
                     .into_iter()
                     .chain([namespace])
                     .filter(|it| is_within(it, &prefix));
-                if heirs.any(|heir| state.winner(&state.sources(heir, now), key, now).is_some() && !keeps(heir, key)) {
+                if descendants.any(|descendant| {
+                    state.winner(&state.sources(descendant, now), key, now).is_some() && !keeps(descendant, key)
+                }) {
                     return Err(Expected::problem(422, "schema-violation"));
                 }
             }
@@ -162,7 +170,7 @@ impl Writing<'_> {
     }
 
     /// An override among the changes from `first` on is an event of each reviewed descendant, and of its policies.
-    pub(in crate::model) fn tell_reviewed_heirs(&mut self, first: usize, write: &Write) {
+    pub(in crate::model) fn tell_reviewed_descendants(&mut self, first: usize, write: &Write) {
         let has = |change: &Change, member| change.notes.iter().any(|it| it.0 == member && it.1.is_string());
         let is_inherited =
             |it: &Change| matches!(it.id, Id::Entry(_)) || (it.action == "namespace.set" && has(it, "detail"));
@@ -170,12 +178,14 @@ impl Writing<'_> {
         for Change { namespace: source, .. } in
             self.state.changes[first..].iter().filter(|it| has(it, "override") && is_inherited(it))
         {
-            for heir in self.state.descendants(source, &now) {
-                let reviewed = Policies::above(self.state, &now, [heir])
+            for descendant in self.state.descendants(source, &now) {
+                let reviewed = Policies::above(self.state, &now, [descendant])
                     .0
                     .into_iter()
                     .filter(|it| it.1["approvals"] != 0 || it.1["rolloutRequired"] == true);
-                for namespace in reviewed.flat_map(|(prefix, _)| [prefix, heir.to_owned()]).filter(|it| it != source) {
+                for namespace in
+                    reviewed.flat_map(|(prefix, _)| [prefix, descendant.to_owned()]).filter(|it| it != source)
+                {
                     told.entry(namespace).or_default().insert(source.clone());
                 }
             }

@@ -1,8 +1,8 @@
-//! Decides which plain values belong to the past of a secret. They read like secrets ([`Content::veil`]).
+//! Decides which plain values belong to the past of a secret. They read like secrets ([`Content::conceal`]).
 //!
-//! A plain value is veiled if its entry has been a secret at any later time. So deleting the secret uncovers nothing.
+//! A plain value is concealed if its entry has been a secret at any later time. So deleting the secret uncovers nothing.
 //!
-//! [`Content::veil`]: super::Content::veil
+//! [`Content::conceal`]: super::Content::conceal
 
 use std::collections::BTreeSet;
 
@@ -15,16 +15,16 @@ pub(super) fn is_secret<V: View>(view: &V, namespace: &Namespace, key: &Key) -> 
 }
 
 impl Op {
-    /// Whether it is a rollback to a veiled value, which must return as a secret.
-    pub fn restores_veiled_value<V: View>(&self, view: &V) -> Result<bool, V::Error> {
+    /// Whether it is a rollback to a concealed value, which must return as a secret.
+    pub fn restores_concealed_value<V: View>(&self, view: &V) -> Result<bool, V::Error> {
         let Op::Rollback { namespace, key, revision } = self else { return Ok(false) };
         view.has_secret_after(namespace, key, revision.index)
     }
 }
 
 impl ChangeRequest {
-    /// The entries for which the values that it proposes are veiled.
-    pub(super) fn veiled_proposals<V: View>(&self, view: &V) -> Result<BTreeSet<(Namespace, Key)>, V::Error> {
+    /// The entries for which the values that it proposes are concealed.
+    pub(super) fn concealed_proposals<V: View>(&self, view: &V) -> Result<BTreeSet<(Namespace, Key)>, V::Error> {
         let published = self.published.map(|(revision, _)| revision.index);
         // A pending change may create a plain entry in the place of a deleted secret. Its reviewers must see the value.
         let of_new_entry = (!self.state.is_pending()).then_some(LogIndex(0));
@@ -40,8 +40,8 @@ impl ChangeRequest {
         Ok(names)
     }
 
-    /// Whether its revert would create a plain entry with a veiled value.
-    pub(super) fn reverts_to_veiled_value<V: View>(&self, view: &V) -> Result<bool, V::Error> {
+    /// Whether its revert would create a plain entry with a concealed value.
+    pub(super) fn reverts_to_concealed_value<V: View>(&self, view: &V) -> Result<bool, V::Error> {
         for Entry { namespace, key, content, revision, .. } in self.base.iter().flatten() {
             if !content.is_sealed
                 && view.has_secret_after(namespace, key, revision.index)?
@@ -53,15 +53,15 @@ impl ChangeRequest {
         Ok(false)
     }
 
-    /// Whether its digest covers a value that is veiled or erased. Such a change cannot be published.
+    /// Whether its digest covers a value that is concealed or erased. Such a change cannot be published.
     pub(super) fn has_private_digest<V: View>(&self, view: &V) -> Result<bool, V::Error> {
         if view.level() < Level::PRIVATE_PAST {
             return Ok(false);
         }
-        let veiled = self.veiled_proposals(view)?;
+        let concealed = self.concealed_proposals(view)?;
         Ok(self.draft.txn.ops().iter().any(|op| match op {
             TxnOp::Set { content, .. } if content.is_sealed => content.is_erased(),
-            TxnOp::Set { namespace, key, .. } => veiled.contains(&(namespace.clone(), key.clone())),
+            TxnOp::Set { namespace, key, .. } => concealed.contains(&(namespace.clone(), key.clone())),
             TxnOp::Delete { .. } => false,
         }))
     }

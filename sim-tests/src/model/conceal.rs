@@ -83,7 +83,7 @@ impl State {
     }
 
     /// Whether a read finds that a plain revision of an entry is the past of a secret.
-    pub(super) fn is_veiled(&self, logs: &Logs, entry: &Value, applied: &Applied) -> Known {
+    pub(super) fn is_concealed(&self, logs: &Logs, entry: &Value, applied: &Applied) -> Known {
         let name = name_of(entry);
         let mut secrets = self.secrets_after(&name, revision(entry));
         let is_past = match secrets.next().filter(|_| !is_secret(entry)) {
@@ -123,12 +123,12 @@ impl State {
     }
 
     /// The same for a revision of an entry.
-    pub(super) fn is_veiled_in(&self, logs: &Logs, entry: &Value, cut: &Cut) -> bool {
+    pub(super) fn is_concealed_in(&self, logs: &Logs, entry: &Value, cut: &Cut) -> bool {
         self.has_secret_after(logs, &name_of(entry), revision(entry), cut)
     }
 
     /// Whether the value that an item of a change request proposes reads like a secret, because the entry has been one.
-    pub(super) fn veils_proposal(&self, logs: &Logs, change: &Value, item: &Value, cut: &Cut) -> bool {
+    pub(super) fn conceals_proposal(&self, logs: &Logs, change: &Value, item: &Value, cut: &Cut) -> bool {
         let is_pending = is_in(change, &["draft", "scheduled"]);
         let since = text(&change["publishedRevision"]).parse().ok().or(revision(&item["base"]));
         (since.is_some() || !is_pending) && self.has_secret_after(logs, &name_of(item), since, cut)
@@ -140,7 +140,7 @@ impl State {
             let is_plain = item["proposed"].is_object() && !is_secret(&item["proposed"]);
             let is_secret_now = self.row(&Id::Entry(name_of(item)), cut).is_some_and(is_secret);
             items(&item["erased"]).contains(&"proposed".into())
-                || (is_plain && (is_secret_now || self.veils_proposal(logs, change, item, cut)))
+                || (is_plain && (is_secret_now || self.conceals_proposal(logs, change, item, cut)))
         };
         items(&change["diff"]).iter().filter(is_hidden).map(|item| text(&item["namespace"])).collect()
     }
@@ -192,11 +192,11 @@ impl Writing<'_> {
     }
 
     /// Whether the revert of a change request would create a plain entry with the past of a secret.
-    pub(super) fn reverts_to_veiled_value(&self, change: &Value) -> bool {
+    pub(super) fn reverts_to_concealed_value(&self, change: &Value) -> bool {
         let is_uncovered = |base: &Value| {
             !is_secret(base)
                 && self.state.latest(&Id::Entry(name_of(base))).is_none()
-                && self.state.is_veiled_in(self.logs, base, &self.now())
+                && self.state.is_concealed_in(self.logs, base, &self.now())
         };
         items(&change["diff"]).iter().map(|item| &item["base"]).filter(|base| base.is_object()).any(is_uncovered)
     }
@@ -217,11 +217,11 @@ impl Writing<'_> {
 
 impl Reading<'_> {
     /// Whether this read has found that a revision of an entry is the past of a secret.
-    pub(super) fn is_veiled(&self, entry: &Value) -> Known {
+    pub(super) fn is_concealed(&self, entry: &Value) -> Known {
         if self.state.secrets_after(&name_of(entry), revision(entry)).next().is_none() {
             return Known::No;
         }
-        self.state.is_veiled(self.logs, entry, &self.applied())
+        self.state.is_concealed(self.logs, entry, &self.applied())
     }
 }
 
@@ -259,8 +259,8 @@ impl Audit<'_> {
             [("oldValue", "oldDigest", &change.before), ("newValue", "newDigest", &change.after)]
         {
             let Some(entry) = row.as_deref() else { continue };
-            let veiled = self.state.is_veiled(self.logs, entry, self.applied);
-            match veiled {
+            let concealed = self.state.is_concealed(self.logs, entry, self.applied);
+            match concealed {
                 Known::Yes => event[value] = Value::Null,
                 Known::Maybe if !event[value].is_null() => event[value] = optional(text(&entry["value"])),
                 _ => {}
@@ -270,7 +270,7 @@ impl Audit<'_> {
                 let is_certain = recipient.gets_all_values && self.keeps_secret(entry);
                 is_private && !is_certain && shown[digest] == stand_in
             } else {
-                shown[value].is_null() && (is_private || (veiled != Known::No && shown[digest] == stand_in))
+                shown[value].is_null() && (is_private || (concealed != Known::No && shown[digest] == stand_in))
             };
             if is_withheld {
                 event[digest] = stand_in.into();

@@ -29,7 +29,7 @@ pub(crate) struct SecretSearch<'a> {
 }
 
 /// The results of the long searches in one view. Without them, a page of the events of a key that is deleted again and
-/// again would take quadratic time.
+/// again would take quadratic time. Readers share the view, hence the lock.
 #[derive(Default)]
 pub(super) struct Searches(Mutex<BTreeMap<(Namespace, Key), Known>>);
 
@@ -97,25 +97,25 @@ impl SecretSearch<'_> {
 }
 
 impl StateView {
-    /// Veils the states in a page of the history of a key.
-    pub fn veil_history(&self, states: &mut [KeyState]) -> Result<(), StoreError> {
+    /// Conceals the states in a page of the history of a key.
+    pub fn conceal_history(&self, states: &mut [KeyState]) -> Result<(), StoreError> {
         let Some((namespace, key)) = states.first().map(super::view::name_of) else { return Ok(()) };
         if self.level() < Level::PRIVATE_PAST {
             return Ok(());
         }
         let Some(current) = self.read_key_state(namespace, key)? else { return Ok(()) };
-        states.iter_mut().try_for_each(|state| self.veil(&current, state))
+        states.iter_mut().try_for_each(|state| self.conceal(&current, state))
     }
 
-    /// Veils an earlier state of a key, if it is plain and the key has been a secret since.
-    pub(super) fn veil(&self, current: &KeyState, earlier: &mut KeyState) -> Result<(), StoreError> {
+    /// Conceals an earlier state of a key, if it is plain and the key has been a secret since.
+    pub(super) fn conceal(&self, current: &KeyState, earlier: &mut KeyState) -> Result<(), StoreError> {
         let KeyState::Live(old) = earlier else { return Ok(()) };
         if old.content.is_sealed || self.level() < Level::TEAMS {
             return Ok(());
         }
         let is_secret_now = matches!(current, KeyState::Live(entry) if is_secret(entry));
         if is_secret_now || (self.level() >= Level::PRIVATE_PAST && self.had_secret_since(current, old)?) {
-            old.content.veil();
+            old.content.conceal();
         }
         Ok(())
     }

@@ -18,7 +18,7 @@ pub enum Review {
 }
 
 /// The dry runs of one plan.
-pub struct Rehearsal<'a> {
+pub struct DryRuns<'a> {
     client: &'a Client,
     plan: &'a Plan,
     /// Whether nothing will be written. The caller may then be a reader.
@@ -42,9 +42,9 @@ enum Verdict {
     Apart,
 }
 
-impl<'a> Rehearsal<'a> {
-    pub fn new(client: &'a Client, plan: &'a Plan, is_check: bool) -> Rehearsal<'a> {
-        Rehearsal {
+impl<'a> DryRuns<'a> {
+    pub fn new(client: &'a Client, plan: &'a Plan, is_check: bool) -> DryRuns<'a> {
+        DryRuns {
             client,
             plan,
             is_check,
@@ -55,7 +55,7 @@ impl<'a> Rehearsal<'a> {
         }
     }
 
-    /// Whether the caller may write nothing of the plan. Known after [`Rehearsal::route`].
+    /// Whether the caller may write nothing of the plan. Known after [`DryRuns::route`].
     pub fn is_of_reader(&self) -> bool {
         self.read_only.len() == self.plan.namespaces().len()
     }

@@ -10,15 +10,15 @@ use confman_core::model::{AuditEvent, KeyState, Namespace, NamespaceRecord, line
 use super::{StateView, Steps, namespace_history, namespaces};
 
 /// For each ancestor of some namespaces, those of them that may have inherited from it within the history.
-pub type HeirsByAncestor = BTreeMap<Namespace, Vec<Namespace>>;
+pub type DescendantsByAncestor = BTreeMap<Namespace, Vec<Namespace>>;
 
 /// For each namespace, all parents that it has had within the history.
 pub type ParentsByNamespace = BTreeMap<Namespace, Vec<Namespace>>;
 
 impl StateView {
     /// A namespace, and all that may have been its ancestors within the history.
-    pub fn ancestors_ever(&self, heir: &Namespace) -> Result<Vec<Namespace>, StoreError> {
-        lineage(from_ref(heir), |namespace| self.parents_ever(namespace))
+    pub fn ancestors_ever(&self, descendant: &Namespace) -> Result<Vec<Namespace>, StoreError> {
+        lineage(from_ref(descendant), |namespace| self.parents_ever(namespace))
     }
 
     fn parents_ever(&self, namespace: &Namespace) -> Result<Vec<Namespace>, StoreError> {
@@ -75,41 +75,41 @@ impl StateView {
     }
 
     /// `known` saves the searches for the parents that the caller has read already.
-    pub fn heirs_by_ancestor(
+    pub fn descendants_by_ancestor(
         &self,
-        heirs: &[Namespace],
+        descendants: &[Namespace],
         mut known: ParentsByNamespace,
-    ) -> Result<HeirsByAncestor, StoreError> {
-        let mut heirs_of = HeirsByAncestor::new();
+    ) -> Result<DescendantsByAncestor, StoreError> {
+        let mut descendants_of = DescendantsByAncestor::new();
         let mut parents = |namespace: &Namespace| {
             if !known.contains_key(namespace) {
                 known.insert(namespace.clone(), self.parents_ever(namespace)?);
             }
             Ok::<_, StoreError>(known[namespace].clone())
         };
-        for heir in heirs {
-            for ancestor in lineage(from_ref(heir), &mut parents)?.into_iter().skip(1) {
-                heirs_of.entry(ancestor).or_default().push(heir.clone());
+        for descendant in descendants {
+            for ancestor in lineage(from_ref(descendant), &mut parents)?.into_iter().skip(1) {
+                descendants_of.entry(ancestor).or_default().push(descendant.clone());
             }
         }
-        Ok(heirs_of)
+        Ok(descendants_of)
     }
 
-    /// For each event, whether one of the heirs has inherited it.
-    pub fn inherited_by(&self, heirs: &[Namespace], events: &[AuditEvent]) -> Result<Vec<bool>, StoreError> {
-        let heirs_of = self.heirs_by_ancestor(heirs, ParentsByNamespace::new())?;
-        events.iter().map(|event| self.is_inherited(&heirs_of, event)).collect()
+    /// For each event, whether one of the descendants has inherited it.
+    pub fn inherited_by(&self, descendants: &[Namespace], events: &[AuditEvent]) -> Result<Vec<bool>, StoreError> {
+        let descendants_of = self.descendants_by_ancestor(descendants, ParentsByNamespace::new())?;
+        events.iter().map(|event| self.is_inherited(&descendants_of, event)).collect()
     }
 
-    /// Whether one of the heirs has inherited the event. Below the floor, the state at the floor decides.
-    pub fn is_inherited(&self, heirs_of: &HeirsByAncestor, event: &AuditEvent) -> Result<bool, StoreError> {
+    /// Whether one of the descendants has inherited the event. Below the floor, the state at the floor decides.
+    pub fn is_inherited(&self, descendants_of: &DescendantsByAncestor, event: &AuditEvent) -> Result<bool, StoreError> {
         let floor = self.floor().unwrap_or_default().index;
         let source = event.namespace.as_ref().filter(|_| event.is_inheritable());
         let at = event.id.revision.index;
-        for heir in source.and_then(|source| heirs_of.get(source)).into_iter().flatten() {
-            // An event has the old value too, which the heir must have seen.
+        for descendant in source.and_then(|source| descendants_of.get(source)).into_iter().flatten() {
+            // An event has the old value too, which the descendant must have seen.
             let before = LogIndex(at.0.saturating_sub(1));
-            if self.shows(heir, event, at.max(floor))? && self.shows(heir, event, before.max(floor))? {
+            if self.shows(descendant, event, at.max(floor))? && self.shows(descendant, event, before.max(floor))? {
                 return Ok(true);
             }
         }
@@ -117,8 +117,8 @@ impl StateView {
     }
 
     /// Whether the namespace of an event is an ancestor, and no nearer one has its key.
-    fn shows(&self, heir: &Namespace, event: &AuditEvent, at: LogIndex) -> Result<bool, StoreError> {
-        for namespace in self.lineage(heir, Some(at))?.into_iter().flat_map(|lineage| lineage.namespaces) {
+    fn shows(&self, descendant: &Namespace, event: &AuditEvent, at: LogIndex) -> Result<bool, StoreError> {
+        for namespace in self.lineage(descendant, Some(at))?.into_iter().flat_map(|lineage| lineage.namespaces) {
             if Some(&namespace) == event.namespace.as_ref() {
                 return Ok(true);
             }

@@ -10,7 +10,7 @@ use super::{AlarmName, NodeId};
 ///
 /// It is sent between nodes, so the order of fields is fixed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Trouble {
+pub struct LocalAlarm {
     /// An [`AlarmName`], like `disk-full`. A newer node may send others.
     pub kind: String,
     /// The cause and the next step. It continues a sentence that begins with "node 3 ".
@@ -18,7 +18,7 @@ pub struct Trouble {
     pub subject: Subject,
 }
 
-/// The nodes that a [`Trouble`] names. It is sent between nodes, so the order of variants is fixed.
+/// The nodes that a [`LocalAlarm`] names. It is sent between nodes, so the order of variants is fixed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Subject {
     /// The node that reports it.
@@ -31,37 +31,37 @@ pub enum Subject {
     Cluster,
 }
 
-impl Trouble {
-    pub fn new(kind: AlarmName, detail: impl Into<String>) -> Trouble {
-        Trouble { kind: kind.as_str().to_owned(), detail: detail.into(), subject: Subject::Own }
+impl LocalAlarm {
+    pub fn new(kind: AlarmName, detail: impl Into<String>) -> LocalAlarm {
+        LocalAlarm { kind: kind.as_str().to_owned(), detail: detail.into(), subject: Subject::Own }
     }
 
-    pub fn about(self, subject: Subject) -> Trouble {
-        Trouble { subject, ..self }
+    pub fn about(self, subject: Subject) -> LocalAlarm {
+        LocalAlarm { subject, ..self }
     }
 }
 
-/// The troubles of tasks that wait or keep failing. Cheap to clone.
+/// The alarms of tasks that wait or keep failing. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct RaisedTroubles(Arc<Mutex<Vec<Weak<Trouble>>>>);
+pub struct RaisedAlarms(Arc<Mutex<Vec<Weak<LocalAlarm>>>>);
 
-/// A trouble that is reported until this is dropped.
+/// An alarm that is reported until this is dropped.
 #[must_use]
 pub struct Raised {
-    _trouble: Arc<Trouble>,
+    _alarm: Arc<LocalAlarm>,
 }
 
-impl RaisedTroubles {
-    pub fn raise(&self, trouble: Trouble) -> Raised {
-        let trouble = Arc::new(trouble);
+impl RaisedAlarms {
+    pub fn raise(&self, alarm: LocalAlarm) -> Raised {
+        let alarm = Arc::new(alarm);
         let mut all = self.0.lock().expect("no holder of this lock panics");
         all.retain(|other| other.strong_count() > 0);
-        all.push(Arc::downgrade(&trouble));
-        Raised { _trouble: trouble }
+        all.push(Arc::downgrade(&alarm));
+        Raised { _alarm: alarm }
     }
 
     /// The oldest one first.
-    pub fn current(&self) -> Vec<Trouble> {
+    pub fn current(&self) -> Vec<LocalAlarm> {
         let all = self.0.lock().expect("no holder of this lock panics");
         all.iter().filter_map(Weak::upgrade).map(Arc::unwrap_or_clone).collect()
     }
