@@ -161,7 +161,7 @@ table! {
     FalseAlarm {
         gap: Responses { of: "harmless rollout", per_100k_max: 1_000 },
         reason: "Requests fail by chance in some fleets, and can look like harm.",
-        file: "src/service/rollouts/tests/windows.rs",
+        file: "src/service/rollouts/tests/failure_rates.rs",
         test: "harm_is_found_and_noise_is_not",
     }
     OpaqueMembers {

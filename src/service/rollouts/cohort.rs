@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use confman_core::base::LogId;
-use confman_core::model::{Endings, Fate, Namespace};
+use confman_core::model::{Endings, Fate, Namespace, Retirement};
 
 use super::canaries::{Canary, RolloutView};
 use super::collected::{CollectedReports, Processes};
-use super::examiner::{Examined, Examiner, Silence};
+use super::examiner::{Examined, Examiner};
 use super::refill::{JOB_MAX, SETTLED_AFTER};
 use super::report::InstanceKey;
 use super::turnover::Turnover;
@@ -25,12 +25,11 @@ pub(super) struct Cohort<'a> {
 
 pub(super) type Cohorts<'a> = BTreeMap<&'a Namespace, Cohort<'a>>;
 
-/// Examines all canaries. Without `is_settled`, instances may be silent only because they are moving between nodes.
+/// Examines all canaries.
 pub(super) fn examine<'a>(
     rollout: &'a RolloutView,
     collected: &'a CollectedReports,
     examiner: &Examiner<'a>,
-    is_settled: bool,
 ) -> Cohorts<'a> {
     let mut cohorts = Cohorts::new();
     for (key, processes) in &collected.instances {
@@ -43,11 +42,12 @@ pub(super) fn examine<'a>(
         let canaries: Vec<_> =
             rollout.canaries_of(namespace).map(|canary| (collected.processes(&canary.key), canary)).collect();
         let mut baseline_of_others = cohort.baseline_of_others(examiner.rollout());
-        // After a deployment, no instance has run for long enough to show the baseline of those that it has replaced.
+        // After a deployment, no instance has run for long enough to show the baseline of those that it has replaced
+        // (G2, G5).
         for (_, left) in canaries.iter().filter(|(_, canary)| canary.record.fate().is_some_and(Fate::is_departure)) {
             baseline_of_others.vanished = baseline_of_others.vanished.max(left.record.baseline.vanished);
         }
-        // In a stage of 100 %, only canaries can show a new instance what is usual.
+        // In a stage of 100 %, only canaries can show a new instance what is usual (G5).
         let number = examiner.attempt.progress.stage.number;
         let records = canaries.iter().map(|(_, canary)| canary.record);
         let first_choice = records.filter(|record| record.retirement.is_none() && record.added_in != Some(number));
@@ -58,7 +58,7 @@ pub(super) fn examine<'a>(
             expects_restarts: canaries
                 .iter()
                 .any(|(processes, _)| processes.reports().any(|report| report.awaits_restart(examiner.rollout()))),
-            silence: if is_settled { cohort.silence(&canaries, examiner) } else { Silence::Unsettled },
+            is_silence_explained: cohort.explains_silence(&canaries, examiner),
             ..*examiner
         };
         for (processes, canary) in canaries {
@@ -87,7 +87,8 @@ impl<'a> Cohort<'a> {
         self.others.iter().map(|(_, processes)| *processes)
     }
 
-    /// Whether a quarter of the other instances has lost a process without a report during the rollout.
+    /// Whether a quarter of the other instances has lost a process without a report during the rollout. Then
+    /// the hosts may have failed, and not the value.
     pub fn have_others_died(&self, examiner: &Examiner<'_>) -> bool {
         let rollout_age = examiner.ago(examiner.attempt.started_at);
         let has_died = |processes: &&Processes| {
@@ -97,7 +98,7 @@ impl<'a> Cohort<'a> {
         died > 0 && 4 * died >= self.others.len()
     }
 
-    /// The median, so that one sick host excuses nothing.
+    /// For a canary that is too young to have its own (G5). It is the median, so that one sick host excuses nothing.
     fn baseline_of_others(&self, rollout: LogId) -> Endings {
         let present = self.other_processes().filter(|processes| processes.reports().any(|report| report.is_fresh()));
         let baselines: Vec<_> = present.map(|processes| Turnover::of(processes).baseline(processes, rollout)).collect();
@@ -105,17 +106,20 @@ impl<'a> Cohort<'a> {
         Endings { vanished, restarted: median(baselines.iter().map(|baseline| baseline.restarted)) }
     }
 
-    fn silence(&self, canaries: &[(&Processes, Canary)], examiner: &Examiner<'_>) -> Silence {
+    /// Whether canaries may have gone silent for another reason than the change. Many programs say no goodbye.
+    fn explains_silence(&self, canaries: &[(&Processes, Canary)], examiner: &Examiner<'_>) -> bool {
         let progress = &examiner.attempt.progress;
         let stage_age = examiner.ago(progress.since);
-        let was_exposed = |processes: &Processes| processes.exposed_ago(examiner.rollout()).is_some();
-        let vanished = canaries.iter().filter(|(processes, _)| processes.have_vanished() && was_exposed(processes));
-        let mut silent: Vec<_> = vanished.map(|(_, canary)| canary.record).collect();
-        silent.retain(|record| {
-            record
-                .retirement
-                .is_none_or(|retirement| retirement.fate.is_departure() && retirement.stage == progress.stage.number)
-        });
+        let is_of_stage =
+            |retirement: Retirement| retirement.fate.is_departure() && retirement.stage == progress.stage.number;
+        let is_silent = |(processes, canary): &&(&Processes, Canary)| {
+            let was_exposed = processes.exposed_ago(examiner.rollout()).is_some();
+            processes.have_vanished() && was_exposed && canary.record.retirement.is_none_or(is_of_stage)
+        };
+        let silent = canaries.iter().filter(is_silent).count();
+        if silent == 0 {
+            return false;
+        }
         let is_new = |processes: &&Processes| {
             processes.gone_for().is_none() && (SETTLED_AFTER.get()..stage_age).contains(&processes.started_ago())
         };
@@ -125,24 +129,13 @@ impl<'a> Cohort<'a> {
                 && processes.reports().all(|report| report.overlay().is_none())
         };
         let all = || self.other_processes().chain(canaries.iter().map(|(processes, _)| *processes));
-        if silent.is_empty() {
-            Silence::Unexplained
-        } else if self.others_vanish(stage_age) || all().filter(has_died_anyway).count() > silent.len() {
-            Silence::Common
-        } else if silent.iter().any(|record| record.added_in == Some(progress.stage.number)) {
-            if silent.iter().any(|record| record.retirement.is_some()) {
-                Silence::Repeated
-            } else {
-                Silence::Unexplained
-            }
-        } else if all().filter(is_new).count() >= silent.len() {
-            Silence::Succeeded
-        } else {
-            Silence::Unexplained
-        }
+        // A deployment starts as many instances as it ends (G2). They must show that the change was not the cause.
+        let is_deployment = all().filter(is_new).count() >= silent;
+        // Jobs end like this on published values too (G4).
+        is_deployment || all().filter(has_died_anyway).count() > silent || self.others_vanish(stage_age)
     }
 
-    /// Whether half of the other instances that ran at the start of the stage have vanished.
+    /// Whether half of the other instances that ran at the start of the stage have vanished (G3).
     fn others_vanish(&self, stage_age: Duration) -> bool {
         let ran_then = |processes: &&Processes| {
             let was_running = processes.reports().any(|report| report.age <= stage_age + report.wait());

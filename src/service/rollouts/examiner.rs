@@ -12,16 +12,17 @@ use super::report::{End, Report};
 use super::store::KEPT_FOR;
 use super::turnover::{Ending, SECONDS_PER_DAY, Turnover};
 
-/// A canary has failed after this many unusual endings. Each one before that is a setback.
+/// A canary has failed after this many unusual endings. Each one before that is a setback (B5, B13).
 const ENDINGS_MAX: Endings = Endings { vanished: 2, restarted: 3 };
 
 limits! {
-    /// A canary keeps its place for this long after its goodbye, and longer if it has come back before.
+    /// A canary keeps its place for this long after its goodbye (B13). It gets longer if it has come back before, or if
+    /// its workers are recycled (G5).
     RETURN_WAIT: Duration = Duration::from_secs(5);
     RETURN_WAIT_LONG: Duration = Duration::from_secs(30);
-    /// A canary keeps its place for this long during a restart that its stage needs.
+    /// A canary keeps its place for this long during a restart that its stage needs. A JVM can take minutes.
     RESTART_WAIT: Duration = Duration::from_secs(180);
-    /// The time of a report differs by up to this much between two rounds.
+    /// The time of a report differs by up to this much between two rounds. Without it, each round would log a new record.
     JITTER: Duration = Duration::from_millis(1500);
 }
 
@@ -41,20 +42,6 @@ pub(super) enum CanaryHealth {
     Retired(Fate),
 }
 
-/// Why canaries may have lost all their processes without a report. Many programs say no goodbye in a deployment.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Silence {
-    /// Instances may be moving between nodes.
-    Unsettled,
-    Unexplained,
-    /// The other instances go silent too.
-    Common,
-    /// As many new instances have started. They must show that the change was not the cause.
-    Succeeded,
-    /// The replacement of a silent canary has gone silent.
-    Repeated,
-}
-
 /// Judges the canaries of one namespace in one round.
 #[derive(Clone, Copy)]
 pub(super) struct Examiner<'a> {
@@ -63,7 +50,10 @@ pub(super) struct Examiner<'a> {
     pub now: WallTime,
     /// The baseline of the instances that are not canaries.
     pub baseline_of_others: Endings,
-    pub silence: Silence,
+    /// See `Cohort::explains_silence`.
+    pub is_silence_explained: bool,
+    /// Whether no node has failed or started lately. Otherwise silent instances may be moving between nodes (G1).
+    pub is_settled: bool,
     /// Whether canaries that are gone are retired. Only the leader decides that.
     pub replaces: bool,
     /// Whether a canary of the namespace has needed a restart lately.
@@ -87,7 +77,8 @@ impl<'a> Examiner<'a> {
             attempt,
             now,
             baseline_of_others: Endings::default(),
-            silence: Silence::Unexplained,
+            is_silence_explained: false,
+            is_settled: false,
             replaces: false,
             expects_restarts: false,
         }
@@ -124,7 +115,7 @@ impl<'a> Examiner<'a> {
         if processes.rejection_of(rollout).is_some() {
             return CanaryHealth::Retired(Fate::Rejected);
         }
-        // A process can say goodbye, and then fail.
+        // A process can say goodbye, and then fail (B3).
         let has_crashed = |report: &Report| {
             report.crashed_on() == Some(rollout) && (record.retirement.is_none() || report.rollout() == Some(rollout))
         };
@@ -152,26 +143,22 @@ impl<'a> Examiner<'a> {
             let wait =
                 if has_gaps || record.setbacks.restarted > 0 { RETURN_WAIT_LONG.get() } else { RETURN_WAIT.get() };
             if self.replaces && away_for >= wait {
-                // A supervisor waits longer after each restart.
+                // A supervisor waits longer after each restart, until its instance seems to have left (B13).
                 let is_looping =
                     record.baseline.restarted == 0 && record.setbacks.restarted + 1 >= ENDINGS_MAX.restarted;
                 return CanaryHealth::Retired(if is_looping { Fate::Restarted } else { Fate::Left });
             }
+            // Otherwise each recycled worker of a server with only one would cost two log entries (G5).
             if !has_gaps || away_for >= RETURN_WAIT.get() {
                 return CanaryHealth::Away;
             }
         }
-        if processes.have_vanished() && self.replaces {
-            return match self.silence {
-                Silence::Unsettled => CanaryHealth::Silent,
-                // It was dead before it was picked.
-                _ if self.exposed(processes).next().is_none() => CanaryHealth::Retired(Fate::Left),
-                // It was stopped while a node held its first poll.
-                _ if processes.reports().all(Report::awaits_place) => CanaryHealth::Retired(Fate::Left),
-                Silence::Unexplained => CanaryHealth::Silent,
-                Silence::Common | Silence::Succeeded => CanaryHealth::Retired(Fate::Left),
-                Silence::Repeated => CanaryHealth::Retired(Fate::Vanished),
-            };
+        if processes.have_vanished() && self.replaces && self.is_settled {
+            // It was dead before it was picked (G3), or was stopped while a node held its first poll (G2).
+            let has_not_run = self.exposed(processes).next().is_none() || processes.reports().all(Report::awaits_place);
+            if has_not_run || self.is_silence_explained {
+                return CanaryHealth::Retired(Fate::Left);
+            }
         }
         if processes.reports().next().is_none() || processes.have_vanished() {
             return CanaryHealth::Silent;
@@ -182,19 +169,20 @@ impl<'a> Examiner<'a> {
         if processes.running().any(|report| report.awaits_restart(rollout)) {
             return CanaryHealth::NeedsRestart;
         }
-        if record.baseline.vanished == 0 && self.has_lost_process(processes) {
+        if self.has_lost_process(processes) {
             return CanaryHealth::Silent;
         }
         self.note_restart(record, processes, &waited);
         if self.has_baked(record, processes) { CanaryHealth::Healthy } else { CanaryHealth::Unproven }
     }
 
-    /// Whether the end of a process is a part of the stage. A rolling restart also ends the canaries of earlier stages.
+    /// Whether the end of a process is a part of the stage. A rolling restart also ends the canaries of earlier stages,
+    /// and must not look like a value that kills them all.
     /// `waited` has the processes of its instance that have ended while they needed a restart.
     fn wants_restart_of(&self, report: &Report, waited: &[&Report]) -> bool {
         let is_of_earlier_stage = report.rollout() == Some(self.rollout())
             && report.exposed_ago() > self.ago(self.attempt.progress.since).saturating_add(JITTER.get());
-        // A new worker may run the change already, and ends with its parent.
+        // A recycled worker may run the change already, and ends with its parent (G5).
         let ends_with = |other: &Report| {
             let is_near = other.age.abs_diff(report.age) <= other.wait() + JITTER.get();
             is_near && report.started_ago() >= other.age
@@ -202,11 +190,12 @@ impl<'a> Examiner<'a> {
         waited.iter().copied().any(ends_with) || (self.expects_restarts && is_of_earlier_stage)
     }
 
-    /// Whether the log has a restart and a goodbye after this report. Then the node with the later reports is gone.
+    /// Whether the log has a restart and a goodbye after this report. Then the node with the later reports is gone
+    /// (G1), and the canary would keep its place for minutes.
     fn has_left_again(&self, canary: &Canary, processes: &Processes, last: &Report) -> bool {
         let Some(left_ago) = canary.left_at.map(|at| self.ago(at)) else { return false };
         let has_restarted = canary.record.since.is_some_and(|since| self.ago(since) <= last.age + JITTER.get());
-        // A goodbye is recorded late if a silent worker still seems to run.
+        // A goodbye is recorded late if a silent worker still seems to run (G5).
         let is_late = processes
             .reports()
             .any(|report| report.end.is_none() && report.vanished_ago() < left_ago + 2 * JITTER.get());
@@ -217,7 +206,7 @@ impl<'a> Examiner<'a> {
     fn note_restart(&self, record: &mut CanaryRecord, processes: &Processes, waited: &[&Report]) {
         let ended = processes.reports().filter(|report| !report.is_running() && self.wants_restart_of(report, waited));
         let Some(ended_ago) = ended.map(|report| report.age).min() else { return };
-        // A worker that has died before the rollout seems to run for some seconds. It is no successor.
+        // A worker that has died before the rollout seems to run for some seconds. It is no successor (G5).
         let may_succeed =
             |report: &&Report| report.started_ago() < ended_ago || report.overlay() == Some(self.rollout());
         let Some(started_ago) = processes.running().filter(may_succeed).map(Report::started_ago).min() else { return };
@@ -232,7 +221,7 @@ impl<'a> Examiner<'a> {
         if processes.have_left() {
             return processes.newest().map(|report| report.age);
         }
-        // The node that has heard the goodbye may be gone, and another one may have an older report.
+        // The node that has heard the goodbye may be gone, and another one may have an older report (G1, G3).
         let recorded_ago = self.ago(canary.left_at?);
         let has_returned = processes.reports().any(|report| !report.is_goodbye() && report.age <= recorded_ago);
         (!has_returned).then_some(recorded_ago)
@@ -243,16 +232,16 @@ impl<'a> Examiner<'a> {
         processes.reports().filter(move |report| report.overlay() == Some(rollout))
     }
 
-    /// Whether all processes that get the overlay say that it makes no difference to them.
+    /// Whether all processes that get the overlay say that it makes no difference to them (B9).
     fn is_unaffected(&self, processes: &Processes) -> bool {
         let says_so = |report: &Report| report.details.is_unaffected && report.rollout() == Some(self.rollout());
         let exposed_ago = processes.exposed_ago(self.rollout()).unwrap_or_default();
-        // Another process with the same name may get the overlay a moment later.
+        // An application may get the overlay a moment after its sidecar, which has the same name.
         let all_have_heard = processes.running().all(says_so) || exposed_ago > RETURN_WAIT.get();
         all_have_heard && self.exposed(processes).any(says_so) && self.exposed(processes).all(says_so)
     }
 
-    /// Whether a process has vanished on the overlay, and none has started since it got that.
+    /// Whether a process has vanished on the overlay, and none has started since it got that (B6).
     fn has_lost_process(&self, processes: &Processes) -> bool {
         let last_start = processes.youngest_age();
         self.exposed(processes).any(|report| report.has_vanished() && last_start >= report.exposed_ago())
@@ -270,6 +259,7 @@ impl<'a> Examiner<'a> {
         raise(&mut record.baseline.vanished, own.vanished.max(self.baseline_of_others.vanished));
         raise(&mut record.baseline.restarted, own.restarted.max(self.baseline_of_others.restarted));
         let calm_for = record.since.map(|since| self.ago(since));
+        // A stage that waits for a person can last for days, in which a canary restarts several times.
         if calm_for > Some(self.attempt.bake().unwrap_or_default() + KEPT_FOR.get()) {
             record.setbacks = Endings::default();
         }
@@ -277,29 +267,29 @@ impl<'a> Examiner<'a> {
         let CanaryRecord { since, running_since, setbacks, baseline, .. } = record;
         let exposed_for = processes.exposed_ago(self.rollout()).unwrap_or_default().min(KEPT_FOR.get());
         let mut has_too_many = |endings: &[Ending<'_>], per_day: u32, setbacks: &mut u32, limit: u32| {
-            let on_overlay = || {
-                endings.iter().filter(|ending| {
-                    ending.last.overlay() == Some(self.rollout()) && !self.wants_restart_of(ending.last, waited)
-                })
+            let counts = |ending: &&Ending<'_>| {
+                let has_ended = ending.last.is_goodbye() || ending.last.has_vanished();
+                has_ended
+                    && ending.last.overlay() == Some(self.rollout())
+                    && !self.wants_restart_of(ending.last, waited)
             };
-            // One overdue process may be changing its node. A series of them is not.
-            let certain = || on_overlay().filter(|ending| ending.last.is_goodbye() || ending.last.has_vanished());
-            let count = certain().count().max(on_overlay().count().saturating_sub(1)) as u32;
+            let count = endings.iter().filter(counts).count() as u32;
             let usual = f64::from(per_day) * exposed_for.as_secs_f64() / SECONDS_PER_DAY;
-            // The baseline is known only roughly, so twice as many endings are still usual, and a single one always is.
+            // A baseline is rough, so twice as many endings are still usual, and a single one always is (G5).
             if per_day > 0 && f64::from(count) <= 2.0 * usual + 1.0 {
                 return false;
             }
-            if let Some(latest) = certain().next_back()
+            if let Some(latest) = endings.iter().rfind(counts)
                 && since.is_none_or(|since| latest.replaced_ago + JITTER.get() < self.ago(since))
             {
-                // After a change of its node, a successor can seem younger than before. That is the same ending.
+                // After a change of its node, a successor can seem younger than before. That is the same ending (G1).
                 *setbacks += u32::from(since.is_none_or(|since| self.has_run_since(latest.last, since)));
                 *since = Some(self.now.before(latest.replaced_ago));
                 *running_since = None;
             }
             let count = count.max(*setbacks);
-            // Independent endings scatter by the root of their number. A failure needs three such deviations more.
+            // Independent endings scatter by the root of their number. A failure needs three such deviations more,
+            // so that a busy minute of recycled workers is none (G5).
             count >= limit && (per_day == 0 || f64::from(count) > 2.0 * usual + 3.0 * usual.sqrt() + 2.0)
         };
         if has_too_many(&turnover.vanished, baseline.vanished, &mut setbacks.vanished, ENDINGS_MAX.vanished) {
@@ -319,6 +309,7 @@ impl<'a> Examiner<'a> {
         let progress = &self.attempt.progress;
         let since_ago = record.since.map_or(Duration::MAX, |since| self.ago(since));
         let is_witness = |report: &&Report| {
+            // The successor of a process may need a long time to start, which is no part of the stage (B4).
             let is_recent = report.is_running() || report.age + JITTER.get() < since_ago;
             let runs_it = report.rollout() == Some(self.rollout()) && !report.needs_restart();
             is_recent && runs_it && !report.details.is_unaffected
@@ -328,7 +319,7 @@ impl<'a> Examiner<'a> {
         let of_survivors = witnesses().filter(|report| report.is_running()).map(Report::exposed_ago).max();
         match record.running_since {
             Some(recorded) => began_ago = began_ago.max(self.ago(recorded)),
-            // The nodes will forget the processes that have ended.
+            // The nodes will forget the processes that have ended, and a stage can be longer than that (G5).
             None if of_survivors.is_some_and(|ago| began_ago - ago > JITTER.get()) => {
                 record.running_since = Some(self.now.before(began_ago));
             }
@@ -338,17 +329,16 @@ impl<'a> Examiner<'a> {
         let began_ago = began_ago.min(since_ago).min(self.ago(progress.since));
         let Some(ended_ago) = began_ago.checked_sub(self.attempt.bake().unwrap_or_default()) else { return false };
         let proves = |report: &Report| report.is_fresh() && report.age <= ended_ago && report.end != Some(End::Crash);
-        // An idle parent must not vouch for a worker that may just have been killed.
+        // An idle parent must not vouch for a worker that may just have been killed, or is still starting (B6).
         let is_in_doubt = |report: &Report| {
             let is_starting = report.rollout() != Some(self.rollout()) && report.started_ago() > ended_ago;
-            let is_gone = if record.baseline.vanished > 0 { report.is_overdue() } else { report.has_vanished() };
-            report.end.is_none() && !is_gone && (report.age > ended_ago || is_starting)
+            report.end.is_none() && !report.has_vanished() && (report.age > ended_ago || is_starting)
         };
         progress.is_picked && witnesses().any(proves) && !self.exposed(processes).any(is_in_doubt)
     }
 }
 
-/// Each change of a record is a log entry, so a baseline is raised only in large steps.
+/// Each change of a record is a log entry, so a baseline is raised only in large steps (G5).
 fn raise(recorded: &mut u32, seen: u32) {
     if seen > recorded.saturating_add(*recorded / 2) {
         *recorded = seen;

@@ -8,7 +8,7 @@ use super::cohort::Cohorts;
 use super::examiner::{Examined, Examiner};
 
 limits! {
-    /// A stage can do without this share of its canaries, whatever it tolerates.
+    /// A stage can do without this share of its canaries, whatever it tolerates (G4).
     LOST_PERCENT_MAX: usize = 25;
 }
 
@@ -89,7 +89,7 @@ impl Churn {
         losses
     }
 
-    /// In how many namespaces a canary and its replacement may both leave, at the rate of the other instances.
+    /// In how many namespaces a canary and its replacement may both leave, at the rate of the other instances (G2).
     fn exhausted_by_chance(&self) -> usize {
         let rate = self.others_gone as f64 / self.others.max(1) as f64;
         let expected = self.namespaces as f64 * rate * rate;

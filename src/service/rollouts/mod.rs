@@ -15,7 +15,7 @@
 //!    other end of a process is ambiguous: the value may have killed it, or a deployment. So the first one only starts the
 //!    time of the canary again. Repeated ones are a failure, unless the instance or its neighbours end as often on
 //!    published values, as recycled workers and jobs do (`turnover`, `cohort`).
-//! 2. **Do the canaries fail more requests?** (`windows`) Each is compared with its own past and with the other
+//! 2. **Do the canaries fail more requests?** (`failure_rates`) Each is compared with its own past and with the other
 //!    instances, over several windows. So neither a sick host nor an outage of all counts against the change.
 //! 3. **Does the stage still have its share?** (`refill`) A canary that leaves is replaced, and the new one runs for the
 //!    whole time. A value that makes processes leave must not walk through the fleet, so a stage gives it to at most twice
@@ -27,6 +27,23 @@
 //! Reports are lost with their node, and the leader may change at any time. So each verdict that must last is a record in
 //! the log (`model/canary.rs`), and a new leader begins with those records and fresh reports alone.
 //! `assert_invariants` in `stage` lists what holds for each decision.
+//!
+//! # Cases
+//!
+//! A rule stays only if some fleet gets a wrong verdict without it. Its comment describes that fleet, or names one of these
+//! cases. `tests/fleets.rs` and the black-box tests have them.
+//!
+//! | bad values | | good values | |
+//! |---|---|---|---|
+//! | B3 | a process reports a crash | G1 | a node fails, with its reports |
+//! | B4 | it dies once, and then survives | G2 | a deployment brings new names |
+//! | B5 | it keeps dying without a report | G3 | the fleet shrinks |
+//! | B6 | workers die under an idle parent | G4 | short jobs come and go |
+//! | B7 | requests fail | G5 | workers are recycled |
+//! | B8 | a sidecar sees nothing of its application | G6 | a host was sick before |
+//! | B9 | a canary does not use the key | G7 | an outage hits all instances |
+//! | B12 | only the instances that are restarting fail | | |
+//! | B13 | a liveness probe keeps restarting a canary | | |
 //!
 //! # Polls
 //!
@@ -62,7 +79,7 @@
 //! | `turnover` | how the processes of an instance end and are replaced |
 //! | `examiner` | what one canary proves |
 //! | `cohort` | the canaries of a namespace, beside its other instances |
-//! | `traffic`, `windows` | count their requests, and judge the failures |
+//! | `traffic`, `failure_rates` | count their requests, and judge the failures |
 //! | `tally` | counts the canaries, and words the notice of an abort |
 //! | `timing` | the waits and the deadline of a stage |
 //! | `stage` | whether a stage waits, passes or fails |
@@ -95,6 +112,7 @@ mod delivery;
 mod driver;
 mod examiner;
 mod failing;
+mod failure_rates;
 mod fleet;
 mod followers;
 mod history;
@@ -124,7 +142,6 @@ mod traffic;
 mod turnover;
 mod waits;
 mod wave;
-mod windows;
 mod witness;
 
 use std::fmt;

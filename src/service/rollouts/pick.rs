@@ -48,7 +48,7 @@ impl<'a> LabelFilter<'a> {
 }
 
 /// The new canaries of a stage. `None` if it would have none at all, not even earlier ones. With `is_patient`, also if
-/// it needs outdated instances for its share: they may just be restarting.
+/// it needs outdated instances for its share: they may just be restarting (B12).
 ///
 /// Canaries that have failed or are silent count towards the share. Otherwise a fatal value would move through the fleet.
 pub(super) fn pick(
@@ -101,7 +101,7 @@ pub(super) fn pick(
     (has_earlier || !canaries.is_empty()).then_some(canaries)
 }
 
-/// The reasons to prefer another instance, the weightiest first.
+/// The reasons to prefer another instance, the weightiest first. It would prove little (B8), or fail by itself (G4).
 fn drawbacks(candidate: &Candidate<'_>) -> [bool; 6] {
     let processes = candidate.processes;
     let is_late = processes.newest().is_none_or(|report| report.age > PUNCTUAL_WITHIN.get());

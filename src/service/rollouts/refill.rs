@@ -16,13 +16,14 @@ use super::report::{InstanceKey, Report};
 use super::takeover::{Places, Takeover, has_made_way};
 
 limits! {
-    /// A new instance is picked after this time. By then it has a past, and a short job has ended.
+    /// A new instance is picked after this time. By then it has a past, and a short job has ended (G4).
     pub(super) SETTLED_AFTER: Duration = Duration::from_secs(10);
-    /// An instance that comes and goes within this time is a job.
+    /// An instance that comes and goes within this time is a job (G4).
     pub(super) JOB_MAX: Duration = Duration::from_secs(60);
-    /// How long an instance that has ended may take to come back, or to get a successor.
+    /// How long an instance that has ended may take to come back (B12), or to get a successor (G2).
     RETURN_MAX: Duration = Duration::from_secs(30);
-    /// How long a stage waits for an instance that reports, and does not run its values yet.
+    /// How long a stage waits for an instance that reports, and does not run its values yet (B12). One that
+    /// never does must not hold it up.
     START_MAX: Duration = Duration::from_secs(90);
 }
 
@@ -46,7 +47,7 @@ pub(super) struct Refill<'a> {
     pub candidates: &'a [Candidate<'a>],
     pub examiner: &'a Examiner<'a>,
     pub stage: &'a Stage,
-    /// Whether many other namespaces have their canaries.
+    /// Whether many other namespaces have their canaries. Among hundreds, one always needs a new one.
     pub is_one_of_many: bool,
 }
 
@@ -71,7 +72,7 @@ impl<'a> Refill<'a> {
             .count();
         let at_first = self.at_first();
         let mut reserve = self.reserve();
-        // A dead canary and its successor are one instance of the fleet.
+        // A dead canary and its successor are one instance of the fleet (B5).
         let has_died = |examined: &&Examined<'_>| examined.has_place() && examined.processes.gone_for().is_some();
         let present = placed - self.canaries().filter(has_died).count();
         let share_with = |more: usize| ((present + more) * usize::from(self.stage.percent)).div_ceil(100);
@@ -80,7 +81,7 @@ impl<'a> Refill<'a> {
         let is_unaffected = |retirement: Retirement| retirement.fate == Fate::Unaffected && retirement.stage == number;
         let first_choice = self.canaries().filter(|examined| examined.record.added_in != Some(number));
         let unaffected = first_choice.filter(|examined| examined.record.retirement.is_some_and(is_unaffected)).count();
-        // A value that makes its processes leave must not walk through the fleet.
+        // A value that makes its processes leave must not walk through the fleet. Unaffected canaries get more tries (B9).
         let room = (2 * (at_first + unaffected).max(share)).saturating_sub(placed + left);
 
         if self.cohort.expects_restarts {
@@ -95,13 +96,14 @@ impl<'a> Refill<'a> {
             // Each new canary bakes in full. In a fleet that always changes, the stage must still end.
             reserve.ready.retain(|candidate| self.is_in_time(candidate.processes));
         }
-        // Further canaries show whether the value has driven out the first ones, or the fleet has shrunk.
+        // Further canaries show whether the value has driven out the first ones, or the fleet has shrunk (G3).
         let aim = if is_depleted { share.max(at_first.div_ceil(2)) } else { share };
         let wanted = aim.saturating_sub(placed).min(room).min(reserve.ready.len());
         if wanted > 0 && self.awaits_successors(&reserve) {
             Share::Awaited
         } else if wanted > 0 {
-            // A canary that has returned has had the value already. A deployment ends the youngest instances last.
+            // A canary that has returned may be the only one that the value harms (B13). A job would leave too (G4).
+            // A deployment ends the youngest instances last (G2).
             reserve.ready.sort_by_cached_key(|candidate| {
                 let age = candidate.processes.started_ago();
                 let may_be_job = age < SETTLED_AFTER.get();
@@ -141,7 +143,7 @@ impl<'a> Refill<'a> {
         self.canaries().filter(was_counted).filter(|examined| examined.record.added_in != Some(number)).count()
     }
 
-    /// Whether instances leave although they never had the overlay: at least one for two canaries.
+    /// Whether instances leave although they never had the overlay: at least one for two canaries (G3).
     pub fn others_leave(&self) -> bool {
         let has_gone = |processes: &&Processes| processes.gone_for().is_some_and(|ago| ago <= self.stage_age());
         let left = self.departures().count();
@@ -184,7 +186,7 @@ impl<'a> Refill<'a> {
         examined.record.retirement.filter(|retirement| retirement.fate.is_departure() && retirement.stage == number)
     }
 
-    /// Whether the value can be the reason for a departure. It is not if the canary has only waited for a restart.
+    /// Whether the value can be the reason for a departure. It is not if the canary has only waited for a restart (G2).
     fn may_have_fled(&self, examined: &Examined<'_>) -> bool {
         let has_tried = |report: &Report| {
             let has_run = report.rollout() == Some(self.examiner.rollout()) && !report.needs_restart();
@@ -212,7 +214,7 @@ impl<'a> Refill<'a> {
             let processes = candidate.processes;
             let has_returned = |retirement: Retirement| {
                 let ago = self.examiner.ago(retirement.at);
-                // A deployment ends the old instance some time after its successor has started.
+                // A deployment ends the old instance some time after its successor has started (G2).
                 let is_ending =
                     retirement.fate == Fate::Replaced && ago < RETURN_MAX.get().min(processes.youngest_age());
                 retirement.fate.is_departure() && !is_ending && processes.running().any(|report| report.age < ago)
@@ -259,7 +261,7 @@ impl<'a> Refill<'a> {
         self.reserve().ready.into_iter().filter(is_new).map(|candidate| candidate.key)
     }
 
-    /// An instance must outlive the jobs that have come and gone during the rollout.
+    /// An instance must outlive the jobs that have come and gone during the rollout (G4).
     fn settled_after(&self) -> Duration {
         let rollout_age = self.examiner.ago(self.examiner.attempt.started_at);
         let newcomers = self.unplaced().filter(|processes| processes.started_ago() < rollout_age);
@@ -268,7 +270,7 @@ impl<'a> Refill<'a> {
         SETTLED_AFTER.get().max(2 * longest_job)
     }
 
-    /// Whether a deployment may be under way. An old instance would be the next one to leave.
+    /// Whether a deployment may be under way. An old instance would be the next one to leave (G2).
     fn awaits_successors(&self, reserve: &Reserve<'_>) -> bool {
         let is_successor = |candidate: &&&Candidate<'_>| {
             candidate.processes.started_ago() < self.stage_age() || self.cohort.canary(candidate.key).is_some()
@@ -279,7 +281,7 @@ impl<'a> Refill<'a> {
     }
 }
 
-/// Whether an instance is still down from the overlay of an earlier attempt. The next one must not do without it.
+/// Whether an instance is still down from the overlay of an earlier attempt. The next one must not do without it (B12).
 pub(super) fn is_recovering(processes: &Processes) -> bool {
     processes.gone_for().is_some_and(|ago| ago < START_MAX.get())
         && processes.newest().is_some_and(|report| {

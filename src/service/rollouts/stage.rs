@@ -13,6 +13,7 @@ use super::canaries::{Binding, Candidate, RolloutView};
 use super::cohort::{self, Cohorts};
 use super::collected::CollectedReports;
 use super::examiner::{CanaryHealth, Examined, Examiner};
+use super::failure_rates::{Finding, Sample};
 use super::losses::Churn;
 use super::pick::{PUNCTUAL_WITHIN, pick};
 use super::refill::{Refill, Share};
@@ -22,13 +23,13 @@ use super::tally::{Tally, describe_rejection, describe_requests, last_fate};
 use super::timing::{Deadline, Timing};
 use super::traffic::Traffic;
 use super::wave::{Turn, UNTIMED_WAVE, Wave};
-use super::windows::{Finding, Sample};
 use super::witness::Witness;
 
 limits! {
-    /// Records that change no values, times or pasts are written together, at most at this interval.
+    /// Records that change no values, times or pasts are written together, at most at this interval. A fleet of
+    /// thousands has some in each round.
     NOTES_INTERVAL: Duration = Duration::from_secs(5);
-    /// How long a stage that could pass waits for a moment in which no canary changes.
+    /// How long a stage that could pass waits for a moment in which no canary changes (B13).
     CALM_WAIT: Duration = Duration::from_secs(35);
     /// The maximum number of canaries together with those that were replaced.
     NAMES_MAX: usize = 2 * CANARIES_MAX;
@@ -100,7 +101,7 @@ struct Phase {
     deadline: Deadline,
     /// The requests that the canaries of each namespace have recorded.
     outcomes: BTreeMap<Namespace, u64>,
-    /// The namespaces that other instances have left too.
+    /// The namespaces that other instances have left too (G3).
     shrinking: BTreeSet<Namespace>,
     revised_at: Monotonic,
     /// Since when the stage has had enough healthy canaries.
@@ -140,8 +141,9 @@ impl Tracker {
         }
         // Clocks that were set back must not hold the stage.
         let now = progress.since.after(timing.now.since(self.phase.since)).max(timing.agreed.unwrap_or_default());
-        let examiner = Examiner { replaces: true, ..Examiner::new(attempt, now) };
-        let mut cohorts = cohort::examine(rollout, round.collected, &examiner, timing.node_wait.is_zero());
+        let examiner =
+            Examiner { replaces: true, is_settled: timing.node_wait.is_zero(), ..Examiner::new(attempt, now) };
+        let mut cohorts = cohort::examine(rollout, round.collected, &examiner);
         let decision = self.go_on(round, &examiner, &mut cohorts).unwrap_or_else(|why| {
             for examined in cohorts.values_mut().flat_map(|cohort| &mut cohort.canaries) {
                 if let Some(fate) = last_fate(examined.health) {
@@ -352,7 +354,7 @@ impl Phase {
         vacancies
     }
 
-    /// The record of a new canary, or of one that had left.
+    /// The record of a new canary, or of one that had left. Its return is a restart (B13).
     fn record_of_added(&self, before: Option<CanaryRecord>, now: WallTime) -> CanaryRecord {
         let mut record = before.unwrap_or(CanaryRecord { added_in: Some(self.number), ..CanaryRecord::default() });
         record.setbacks.restarted += u32::from(before.is_some_and(|earlier| !has_made_way(&earlier)));
@@ -451,7 +453,7 @@ fn assert_invariants(Round { rollout, attempt, timing, .. }: &Round<'_>, cohorts
 }
 
 /// One death can be chance. If nearly all canaries of a namespace have had one, and the other instances have not, they
-/// have failed. Returns whether any has.
+/// have failed (B4). Returns whether any has.
 fn retire_if_all_died(cohorts: &mut Cohorts<'_>, examiner: &Examiner<'_>) -> bool {
     let has_died = |examined: &Examined<'_>| {
         examined.has_place() && examined.record.setbacks.vanished > 0 && examined.record.baseline.vanished == 0

@@ -7,19 +7,16 @@ use std::time::Duration;
 
 use confman_core::base::WallTime;
 use confman_core::base::limits::limits;
-use confman_core::model::{CanaryRecord, Endings, Fate, Retirement};
+use confman_core::model::{CanaryRecord, Fate, Retirement};
 
 use super::canaries::Candidate;
 use super::examiner::{CanaryHealth, Examined};
 use super::refill::{JOB_MAX, Refill, SETTLED_AFTER};
 use super::report::{InstanceKey, Report};
-use super::turnover::Turnover;
 
 limits! {
     /// A node holds a first poll for at most this long.
     pub(super) FIRST_POLL_MAX: Duration = Duration::from_secs(2);
-    /// A deployment may go on for this long after the last canary that needed a restart has ended.
-    DEPLOYMENT_TAIL: Duration = Duration::from_secs(60);
 }
 
 /// The share of a stage in one namespace.
@@ -43,14 +40,15 @@ impl<'a> Takeover<'a> {
         let mut replaceable: Vec<_> =
             placed.iter().filter(|examined| examined.health == CanaryHealth::Restarting).collect();
         let mut starting = starting(refill);
-        // A job is told from a successor only by its end. With jobs around, a deployment must show itself first.
+        // A job is told from a successor only by its end. With jobs around, a deployment must show itself first (G4).
         let has_replaced = refill.canaries().any(|examined| has_made_way(&examined.record));
         if replaceable.is_empty() && !has_replaced && has_jobs(refill) {
             starting.clear();
         }
         if refill.stage.percent == 100 {
-            starting.truncate(if is_deployment_due(refill) { places.room } else { 0 });
+            starting.truncate(places.room);
         }
+        // A successor that has missed its first poll takes the place later, and is restarted once more.
         let is_overdue = |examined: &&&&Examined<'_>| examined.processes.gone_for() > Some(SETTLED_AFTER.get());
         let overdue = replaceable.iter().filter(is_overdue).count().saturating_sub(starting.len());
         starting.extend(refill.successors().take(overdue));
@@ -69,13 +67,11 @@ impl<'a> Takeover<'a> {
     }
 }
 
-/// Whether no process of a canary runs the change, and no recycled worker is about to.
+/// Whether no process of a canary has run the change.
 fn only_waits(examined: &Examined<'_>) -> bool {
-    let has_turnover = Turnover::of(examined.processes).recycles || examined.record.baseline != Endings::default();
     // A process that was killed for its restart seems to run for some seconds, also after its successor has left.
     let has_tried = examined.processes.reports().any(|report| report.rollout().is_some() && !report.needs_restart());
     examined.health == CanaryHealth::NeedsRestart
-        && !has_turnover
         && !has_tried
         && examined.processes.running().all(Report::needs_restart)
 }
@@ -110,12 +106,4 @@ fn has_jobs(refill: &Refill<'_>) -> bool {
         let gone_for = processes.gone_for().filter(|ago| *ago > rollout_age && processes.have_left());
         gone_for.is_some_and(|ago| processes.started_ago() - ago < JOB_MAX.get())
     })
-}
-
-fn is_deployment_due(refill: &Refill<'_>) -> bool {
-    let is_waiting =
-        |report: &Report| report.awaits_restart(refill.examiner.rollout()) && report.age < DEPLOYMENT_TAIL.get();
-    refill
-        .canaries()
-        .any(|examined| examined.health == CanaryHealth::Restarting || examined.processes.reports().any(is_waiting))
 }

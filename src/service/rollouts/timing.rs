@@ -14,7 +14,7 @@ use super::pick::PUNCTUAL_WITHIN;
 limits! {
     /// A shorter extension of a deadline is not worth a log entry.
     EXTENSION_MIN: Duration = Duration::from_millis(250);
-    /// While the leader itself waits for instances or for more requests, it postpones the deadline in these steps.
+    /// While the leader itself waits for instances or for more requests, it postpones the deadline in these steps (G2).
     POSTPONEMENT: Duration = Duration::from_secs(30);
     /// So these waits move the deadline of a stage by at most three minutes.
     POSTPONEMENTS_MAX: u32 = 6;

@@ -1,24 +1,17 @@
 //! Turns the counters in the reports of one namespace into the requests of each round.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
-use confman_core::base::limits::limits;
 use confman_core::base::{LogId, Monotonic};
 use confman_core::model::InstanceId;
 
 use super::cohort::Cohort;
 use super::collected::Processes;
 use super::examiner::Examiner;
+use super::failure_rates::{self, Finding, Windows};
 use super::history::Requests;
 use super::report::Report;
 use super::store::KEPT_FOR;
-use super::windows::{self, Finding, Windows};
-
-limits! {
-    /// All requests of a process that is this young belong to the open window.
-    YOUNG: Duration = Duration::from_secs(10);
-}
 
 /// What a leader has counted during one attempt.
 #[derive(Default)]
@@ -39,16 +32,17 @@ impl Traffic {
     pub fn observe(&mut self, cohort: &mut Cohort<'_>, examiner: &Examiner<'_>, now: Monotonic) -> (Finding, u64) {
         let rollout = examiner.rollout();
         // The past of an instance that has ended is from another time than that of a new canary.
-        // A stage of 100 % picks a new instance within seconds, so a short outage would remain the rate of the others.
+        // A stage of 100 % picks a new instance within seconds, so a short outage would remain the rate of the others
+        // (B7).
         let is_for_all =
             examiner.attempt.plan.stage(examiner.attempt.progress.stage).is_some_and(|stage| stage.percent == 100);
         let stage_age = examiner.ago(examiner.attempt.progress.since);
         let is_control = |processes: &Processes| !is_for_all || processes.started_ago() >= stage_age;
         let running =
             cohort.other_processes().filter(|processes| processes.running().next().is_some() && is_control(processes));
-        let mut usual = windows::typical(running.map(Processes::past));
+        let mut usual = failure_rates::typical(running.map(Processes::past));
         if usual.total() == 0 {
-            usual = windows::typical(cohort.canaries.iter().map(|examined| examined.processes.past()));
+            usual = failure_rates::typical(cohort.canaries.iter().map(|examined| examined.processes.past()));
         }
         for (key, processes) in &cohort.others {
             let requests = self.count(&key.id, processes, None, now);
@@ -66,7 +60,7 @@ impl Traffic {
             let record = &mut examined.record;
             // The past is complete with the first report of the overlay. Only the node of that report has it.
             if examined.processes.reports().any(|report| report.rollout() == Some(rollout)) {
-                record.past = record.past.or_else(|| windows::past(examined.processes.past(), usual));
+                record.past = record.past.or_else(|| failure_rates::past(examined.processes.past(), usual));
             }
             if requests.total() > 0 {
                 self.windows.add_canary(id, requests, record.past);
@@ -77,7 +71,7 @@ impl Traffic {
             processes.retain(|_, counted| now.since(counted.at) <= KEPT_FOR.get());
             !processes.is_empty()
         });
-        (self.windows.judge(now, windows::length(examiner.attempt.bake()), usual), total.total())
+        (self.windows.judge(now, failure_rates::length(examiner.attempt.bake()), usual), total.total())
     }
 
     /// Begins again, after the canaries that failed have got the published values.
@@ -111,7 +105,6 @@ fn new_requests(report: &Report, before: Option<&Counted>, overlay: Option<LogId
     match before {
         Some(before) if overlay.is_none() || before.was_on_overlay => report.details.requests.since(before.requests),
         _ if overlay.is_some() && report.rollout() == overlay => report.history.on_overlay,
-        None if overlay.is_none() && report.started_ago() < YOUNG.get() => report.details.requests,
         _ => Requests::default(),
     }
 }

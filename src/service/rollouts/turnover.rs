@@ -14,8 +14,9 @@ use super::store::KEPT_FOR;
 
 limits! {
     /// Two processes that seem to overlap by less may have run one after the other: nodes respond at different moments.
+    /// A quick restart would otherwise look like a recycled worker (B13).
     OVERLAP_MIN: Duration = Duration::from_millis(250);
-    /// Workers that are replaced one by one sometimes end together. Such a gap is not a restart.
+    /// Workers that are replaced one by one sometimes end together. Such a gap is not a restart (G5).
     HANDOVER_MAX: Duration = Duration::from_secs(3);
     /// How long a server may take to start the next worker.
     BOOT_MAX: Duration = Duration::from_secs(10);
@@ -57,21 +58,21 @@ impl<'a> Turnover<'a> {
         let goodbyes: BTreeSet<_> =
             by_start.iter().filter(|report| report.is_goodbye()).map(|report| report.age).collect();
         for last in overdue {
-            // The successor of a recycled worker may have started during the last poll of a process that died with it.
+            // The successor of a recycled worker may have started during the last poll of a process that died with it
+            // (G5).
             let just_before = last.started_ago()..last.started_ago().saturating_add(HANDOVER_MAX.get());
             let follows_goodbye = goodbyes.range(just_before).next().is_some();
             let margin = if follows_goodbye { last.wait() } else { Duration::ZERO };
             let started_ago = last.started_ago().saturating_add(margin);
-            // A worker of the same generation still counts if it is the first one that had the overlay.
-            let ran_beside =
-                |ending: &Ending<'_>| started_ago >= ending.last.age && last.overlay() == ending.last.overlay();
+            // Workers of one generation are one ending, as when their host is killed.
+            let ran_beside = |ending: &Ending<'_>| started_ago >= ending.last.age;
             let Some(successor) = by_start.get(by_start.partition_point(|report| report.started_ago() >= last.age))
             else {
                 continue;
             };
             match self.vanished.last_mut().filter(|ending| ran_beside(ending)) {
                 None => self.vanished.push(Ending { last, replaced_ago: successor.started_ago() }),
-                // They have died together. The ending keeps its time if the node with the report of the first one fails.
+                // The ending keeps its time if the node with the report of the first one fails (G1).
                 Some(ending) if ending.last.age - last.age <= ending.last.wait() => {
                     ending.replaced_ago = successor.started_ago();
                 }
@@ -112,31 +113,27 @@ impl<'a> Turnover<'a> {
         }
     }
 
-    /// The endings per day on published values. A single one is not a baseline.
+    /// The endings per day on published values (G5). A single one is not a baseline, or it would excuse B5 and B13.
     pub fn baseline(&self, processes: &Processes, rollout: LogId) -> Endings {
         let until = processes.exposed_ago(rollout).unwrap_or_default();
+        let seconds = processes.started_ago().min(KEPT_FOR.get()).saturating_sub(until).as_secs_f64().max(1.0);
         let per_day = |endings: &[Ending<'_>]| {
-            // What the overlay of an earlier attempt has caused must not excuse this one.
-            let earlier_attempt =
-                endings.iter().rfind(|ending| ending.last.overlay().is_some_and(|other| other != rollout));
-            let from = earlier_attempt.map_or(processes.started_ago().min(KEPT_FOR.get()), |ending| ending.last.age);
-            let count =
-                endings.iter().filter(|ending| ending.last.overlay().is_none() && ending.last.age <= from).count();
-            let seconds = from.saturating_sub(until).as_secs_f64().max(1.0);
+            let count = endings.iter().filter(|ending| ending.last.overlay().is_none()).count();
             if count < 2 { 0 } else { (count as f64 * SECONDS_PER_DAY / seconds) as u32 }
         };
         Endings { vanished: per_day(&self.vanished), restarted: per_day(&self.restarted) }
     }
 }
 
-/// Whether the only worker of a server has just been recycled.
+/// Whether the only worker of a server has just been recycled (G5). Its namespace must not seem to have no instance,
+/// because a write then needs no stages.
 pub(super) fn is_between_workers(processes: &Processes) -> bool {
     processes.gone_for().is_some_and(|ago| ago < BOOT_MAX.get())
         && processes.named().any(|(name, _)| parent_of(name).is_some())
         && Turnover::of(processes).recycles
 }
 
-/// A worker can name its process `PARENT/RANDOM`.
+/// A worker can name its process `PARENT/RANDOM`. A server with only one worker then needs no baseline (G5).
 fn parent_of(process: &str) -> Option<&str> {
     process.split_once('/').map(|(parent, _)| parent)
 }

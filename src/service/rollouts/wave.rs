@@ -9,7 +9,6 @@ use std::time::Duration;
 use confman_core::base::limits::limits;
 use confman_core::base::sha256;
 use confman_core::model::{Fate, Namespace, StageId};
-use confman_core::wire::InstanceStatus;
 
 use super::canaries::{Candidate, RolloutView};
 use super::collected::CollectedReports;
@@ -47,8 +46,6 @@ struct Members {
     has_had_change: bool,
     placed: usize,
     unpicked: usize,
-    /// Whether one that is not a canary can be picked now.
-    has_ready: bool,
 }
 
 impl Wave {
@@ -68,7 +65,7 @@ impl Wave {
         let seed = id.rollout.to_string();
         // A service with a single instance would be down if the value is bad.
         all.sort_by_cached_key(|(namespace, members)| {
-            let drawbacks = [!members.has_had_change, !members.has_ready, members.unpicked < 2];
+            let drawbacks = [!members.has_had_change, members.unpicked < 2];
             (drawbacks, sha256(&[seed.as_bytes(), namespace.as_str().as_bytes()]))
         });
 
@@ -129,9 +126,7 @@ fn members(
     }
     for candidate in candidates {
         if !rollout.has_picked(candidate.key) && labels.admits(candidate.key, candidate.processes) {
-            let members = all.entry(candidate.key.namespace.clone()).or_default();
-            members.unpicked += 1;
-            members.has_ready |= candidate.status != InstanceStatus::Outdated;
+            all.entry(candidate.key.namespace.clone()).or_default().unpicked += 1;
         }
     }
     all

@@ -16,7 +16,13 @@ fn health(left_at: Option<u64>, reports: &[Report]) -> CanaryHealth {
 #[test]
 fn a_canary_is_healthy_if_a_live_process_reports_a_whole_bake_of_this_stage() {
     let rejection = rejecting(Some(first_stage().rollout), "pool");
+    let given = History { given: Some(first_stage().rollout), lifetime: seconds(30), ..History::default() };
+    let starting = Report { applied: None, history: given, ..running(0) };
+    let sidecar = Report { details: Details { is_unaffected: true, ..Details::default() }, ..running(1) };
     for (reports, expected) in [
+        (vec![running(BAKE), starting], CanaryHealth::Unproven),
+        (vec![sidecar.clone(), on_version("published")], CanaryHealth::Unproven),
+        (vec![sidecar], CanaryHealth::Retired(Fate::Unaffected)),
         (vec![], CanaryHealth::Silent),
         (vec![aged(10, running(BAKE))], CanaryHealth::Healthy),
         (vec![aged(11, running(10 * BAKE))], CanaryHealth::Unproven),
@@ -60,5 +66,16 @@ fn instances_in_a_crash_loop_are_candidates_if_no_other_one_is() {
         collected.instances.insert(instance(1), processes(&[aged(20, crashed.clone()), crashed.clone()]));
         let candidates = rolling(0, 5).candidates(&collected, &targets(&followed()));
         assert_eq!(candidates.iter().map(|candidate| candidate.key).collect::<Vec<_>>(), [&instance(expected)]);
+    }
+}
+
+#[test]
+fn a_server_is_a_candidate_between_two_workers() {
+    for (names, expected) in [(["server/1", "server/2"], 1), (["1", "2"], 0)] {
+        let mut server = Processes::default();
+        server.add(names[0].to_owned(), aged(BAKE + 3, ended(End::Goodbye)));
+        server.add(names[1].to_owned(), aged(2, ended(End::Goodbye)));
+        let collected = CollectedReports { instances: [(instance(0), server)].into(), ..CollectedReports::default() };
+        assert_eq!(rolling(0, 5).candidates(&collected, &targets(&followed())).len(), expected);
     }
 }

@@ -151,9 +151,7 @@ fn a_deployment_replaces_the_canaries() {
                 for host in 0..6 {
                     let turn = START + 10 + host as u64 * interval;
                     world.end(end, None, |process| process.host == host && process.age == turn);
-                    if world.time == turn + 3 {
-                        world.start(10 + host);
-                    }
+                    world.start_at(turn + 3, 10 + host);
                 }
             });
             assert_eq!(result, "pass", "{percent}%, {end:?}, {interval} s");
@@ -177,7 +175,7 @@ fn a_value_that_kills_instances_fails_although_others_start_instead() {
 
 #[test]
 fn a_fleet_may_shrink() {
-    for (hosts, percent, gone) in [(2, 100, 1), (4, 50, 1), (4, 50, 2), (20, 50, 16)] {
+    for (hosts, percent, gone) in [(2, 100, 1), (4, 50, 1), (4, 50, 2), (5, 50, 3), (20, 50, 16)] {
         let end = World::new(hosts, percent)
             .run(|world| world.end(GOODBYE, None, |process| process.host < gone && process.age == START + 9));
         assert_eq!(end, "pass", "{gone} of {hosts}, {percent}%");
@@ -260,6 +258,7 @@ fn the_only_worker_of_a_server_needs_no_baseline_to_be_recycled() {
     world.prefix = "server/";
     world.processes[0].prefix = "server/";
     assert_eq!(world.run(|world| world.end(GOODBYE, Some(4), |process| process.exposure == Some(6))), "pass");
+    assert!(world.log_entries < 8, "{}", world.log_entries);
 }
 
 #[test]
@@ -365,9 +364,7 @@ fn the_past_of_a_canary_outlasts_the_early_loss_of_its_reports() {
 fn a_new_instance_has_the_baseline_of_the_canaries() {
     let mut world = World::new(2, 100).with_parents();
     let end = world.run(|world| {
-        if world.time == START + 5 {
-            world.start(2);
-        }
+        world.start_at(START + 5, 2);
         world.end(None, Some(0), |process| process.age == 14);
     });
     assert_eq!((&*end, world.reached.len()), ("pass", 3));
@@ -387,4 +384,59 @@ fn canaries_that_do_not_read_a_key_cannot_stand_in_for_one_that_waits() {
         });
         assert!(end.contains("needed a restart"), "{has_gone}: {end}");
     }
+}
+
+#[test]
+fn a_canary_that_returns_is_tried_again_before_a_younger_instance() {
+    let end = World::new(3, 25).run(|world| {
+        world.start_at(50, 3);
+        world.end(GOODBYE, Some(12), |process| process.host == 0 && process.exposure == Some(20));
+    });
+    assert!(end.ends_with("(1 left and restarted repeatedly)"), "{end}");
+}
+
+#[test]
+fn a_stage_ends_although_the_fleet_keeps_growing() {
+    let end = World::new(4, 100).run(|world| world.start_at(world.time / 40 * 40, 10 + world.time as usize));
+    assert_eq!(end, "pass");
+}
+
+#[test]
+fn rare_restarts_do_not_add_up_in_a_stage_without_a_time() {
+    let mut world = World::new(2, 50);
+    world.attempt().plan.stages[0].bake = None;
+    world.attempt().progress.deadline = None;
+    assert_eq!(world.run(|world| world.end(GOODBYE, Some(1), |process| process.age == 700)), "no end");
+}
+
+#[test]
+fn a_busy_minute_of_recycled_workers_is_no_failure() {
+    let end = World::new(2, 50).with_parents().run(|world| {
+        let life = if (START..START + 30).contains(&world.time) { 6 } else { 40 };
+        world.end(None, Some(1), |process| process.age >= life);
+    });
+    assert_eq!(end, "pass");
+}
+
+#[test]
+fn a_host_that_is_killed_with_its_workers_has_one_setback() {
+    let mut world = World::new(2, 50);
+    (0..3).for_each(|_| world.start(0));
+    assert_eq!(world.run(|world| world.end(None, Some(1), |process| process.age == START + 9)), "pass");
+}
+
+#[test]
+fn a_fleet_may_shrink_without_goodbyes() {
+    let end =
+        World::new(8, 25).run(|world| world.end(None, None, |process| process.host < 6 && process.age == START + 9));
+    assert_eq!(end, "pass");
+}
+
+#[test]
+fn a_host_that_breaks_meanwhile_hides_no_harm() {
+    let end = World::new(4, 25).run(|world| {
+        let is_broken = |process: &Process| process.host == 3 && process.age > START;
+        world.serve(|process| if is_broken(process) { 20 } else { 6 * u64::from(process.exposure.is_some()) });
+    });
+    assert!(end.ends_with("(1 with failed requests)"), "{end}");
 }

@@ -1,6 +1,7 @@
 //! Tests of the decisions about instances and rollouts. This file has their sample data.
 
 mod canaries;
+mod failure_rates;
 mod fleets;
 mod losses;
 mod objection;
@@ -10,7 +11,6 @@ mod reports;
 mod stage;
 mod status;
 mod wave;
-mod windows;
 mod world;
 
 use std::sync::Arc;

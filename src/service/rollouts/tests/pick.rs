@@ -38,12 +38,19 @@ fn a_patient_leader_waits_for_outdated_instances_and_none_picks_them() {
 }
 
 #[test]
-fn an_instance_that_has_missed_a_poll_is_picked_last() {
-    for punctual in 0..4 {
-        let mut reports = vec![aged(9, on_version("published")); 4];
-        reports[punctual].age = seconds(8);
-        let names = picked(&rolling(0, 25), first_stage(), &collected(&reports), false);
-        assert_eq!(names.unwrap(), [instance(punctual).id.name]);
+fn instances_that_would_prove_little_are_picked_last() {
+    let late = aged(9, on_version("published"));
+    let unchecked = Report { details: Details { is_unchecked: true, ..Details::default() }, ..on_version("published") };
+    let waiting = Report { restart_keys: vec!["port".to_owned()], ..on_version("published") };
+    let mut young = on_version("published");
+    young.applied.as_mut().unwrap().time = seconds(3);
+    for worse in [late, unchecked, waiting, young] {
+        for best in 0..4 {
+            let mut reports = vec![worse.clone(); 4];
+            reports[best] = aged(8, on_version("published"));
+            let names = picked(&rolling(0, 25), first_stage(), &collected(&reports), false);
+            assert_eq!(names.unwrap(), [instance(best).id.name], "{worse:?}");
+        }
     }
 }
 

@@ -202,3 +202,13 @@ fn a_node_that_is_still_missing_after_a_round_without_rollouts_causes_a_new_wait
     disruptions.skip_round();
     assert_eq!(disruptions.observe(&collected, waits, at(100), None).node_wait, waits.node);
 }
+
+#[test]
+fn silent_canaries_keep_their_places_after_the_failure_of_a_node() {
+    for (node_wait, retired) in [(30, 0), (0, 1)] {
+        let mut scene = Scene::new(1, 0);
+        let reports = [aged(20, running(5)), aged(20, on_version("published"))];
+        scene.decide(Timing { node_wait: seconds(node_wait), ..timing(30) }, &reports);
+        assert_eq!(scene.rollout.record(&instance(0)).retirement.iter().count(), retired);
+    }
+}

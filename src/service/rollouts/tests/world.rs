@@ -102,6 +102,12 @@ impl World {
         });
     }
 
+    pub fn start_at(&mut self, time: u64, host: usize) {
+        if self.time == time {
+            self.start(host);
+        }
+    }
+
     /// Ends some workers, without a report if `end` is `None`. Their successors start after `pause`.
     pub fn end(&mut self, end: Option<End>, pause: Option<u64>, which: impl Fn(&Process) -> bool) {
         for process in self.processes.extract_if(.., |process| !process.is_parent && which(process)) {

@@ -48,8 +48,6 @@ struct Evidence {
     tolerance: Duration,
     /// An abort also gives a fate to a canary that could still have come back.
     is_abort: bool,
-    /// Whether another canary of its namespace has left.
-    may_be_replacement: bool,
     /// Whether it needs a restart, or has ended while its rollout waits for one. A new instance can then take its place.
     may_make_way: bool,
 }
@@ -78,12 +76,11 @@ impl Evidence {
         if self.is_abort && self.processes.iter().all(|it| it.age_max.is_none()) {
             return Ok(());
         }
-        // The leader does not wait for the full silence in a series of three processes.
-        if self.count_silent(VANISHED_AFTER) == 0 && self.count_silent(OVERDUE_AFTER) < 3 {
+        if self.count_silent(VANISHED_AFTER) == 0 {
             return Err("none of its processes was silent for 15 s");
         }
-        if !self.is_abort && self.processes.len() < 2 && !self.may_be_replacement {
-            return Err("its process had no successor, and it has replaced no other canary");
+        if !self.is_abort && self.processes.len() < 2 {
+            return Err("its process had no successor");
         }
         Ok(())
     }
@@ -190,7 +187,6 @@ impl Reports<'_> {
         let round = self.round(canary, decision, at, reachable);
         let processes: Processes<'_> = self.collect(namespace, &round).remove(&key).unwrap_or_default();
         let goodbyes = self.polls.of(canary, at).iter().filter(|it| it.report["leaving"] == true);
-        let has_left = |other: &Value| other[0] == namespace && fate(&decision.before, other) == Some("left");
         let has_waited = |one: &Value| self.polls.of(one, at).iter().any(|it| it.report["needsRestart"].is_array());
         let waits = |last: &Last<'_>| last.poll.report["needsRestart"].is_array();
         let is_idle = |last: &Last<'_>| waits(last) || last.has_ended() || *last.age.end() >= OVERDUE_AFTER;
@@ -201,7 +197,6 @@ impl Reports<'_> {
             goodbyes: goodbyes.map(|it| at.saturating_sub(it.exchange.began)).collect(),
             tolerance: at - round.began + 2 * self.machines.clock_error,
             is_abort: decision.failure.is_some(),
-            may_be_replacement: items(&decision.before["canaries"]).iter().any(has_left),
         }
     }
 
@@ -242,7 +237,6 @@ mod tests {
         silent_for(&[30, 16, 1]).check_vanished().unwrap();
         assert!(silent_for(&[14, 1]).check_vanished().is_err());
         assert!(silent_for(&[16]).check_vanished().is_err());
-        Evidence { may_be_replacement: true, ..silent_for(&[16]) }.check_vanished().unwrap();
     }
 
     #[test]

@@ -4,10 +4,11 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use super::*;
-use crate::rollouts::windows::{self, Finding, Windows};
+use crate::rollouts::failure_rates::{self, Finding, Windows};
 
 const HOSTS: usize = 20;
 const STAGES: u64 = 200;
+const USUAL: Requests = Requests { ok: 990, failed: 10 };
 
 /// About as many failures as independent requests would have.
 fn draw(random: &mut StdRng, count: u64, rate: f64) -> Requests {
@@ -28,7 +29,7 @@ fn aborts(seed: u64, canaries: usize, harm: f64) -> bool {
     let random = &mut StdRng::seed_from_u64(seed);
     let rates = [(); HOSTS].map(|()| if random.random_bool(0.05) { 0.25 } else { random.random_range(0.0001..0.01) });
     let pasts = rates.map(|rate| draw(random, 1200, rate));
-    let usual = windows::typical(pasts[canaries % HOSTS..].iter().copied());
+    let usual = failure_rates::typical(pasts[canaries % HOSTS..].iter().copied());
     let mut windows = Windows::default();
     windows.judge(at(0), seconds(30), usual);
     for window in 1.. {
@@ -39,7 +40,7 @@ fn aborts(seed: u64, canaries: usize, harm: f64) -> bool {
                 windows.add_canary(
                     &instance(host).id,
                     draw(random, 300, rate + harm),
-                    windows::past(pasts[host], usual),
+                    failure_rates::past(pasts[host], usual),
                 );
             } else {
                 windows.add_other(&instance(host).id, draw(random, 300, rate));
@@ -67,22 +68,42 @@ fn harm_is_found_and_noise_is_not() {
     assert_eq!(large, [STAGES; 3]);
 }
 
-#[test]
-fn one_failure_of_a_job_excuses_no_later_failures() {
-    let usual = Requests { ok: 990, failed: 10 };
+/// Whether a canary is found harmful within 30 windows. `others` has the requests of another instance in the first one.
+fn is_harmful(past: Requests, others: Requests, mut requests: impl FnMut(u64) -> Requests) -> bool {
     let mut windows = Windows::default();
-    windows.add_other(&instance(1).id, Requests { ok: 4, failed: 1 });
-    let mut findings = (0..8).map(|window| {
-        windows.add_canary(&instance(0).id, Requests { ok: 75, failed: 25 }, windows::past(usual, usual));
-        windows.judge(at(10 * window), seconds(10), usual)
-    });
-    assert!(findings.any(|finding| matches!(finding, Finding::Harmful { .. })));
+    windows.add_other(&instance(1).id, others);
+    (0..30).any(|window| {
+        windows.add_canary(&instance(0).id, requests(window), failure_rates::past(past, USUAL));
+        matches!(windows.judge(at(10 * window), seconds(10), USUAL), Finding::Harmful { .. })
+    })
+}
+
+#[test]
+fn early_failures_of_other_instances_excuse_no_later_harm() {
+    let harm = Requests { ok: 75, failed: 25 };
+    assert!(is_harmful(USUAL, Requests { ok: 4, failed: 1 }, |_| harm));
+    assert!(is_harmful(USUAL, Requests { ok: 50, failed: 50 }, |window| if window < 3 { USUAL } else { harm }));
+}
+
+#[test]
+fn a_few_requests_show_harm_in_time_and_a_sick_host_none() {
+    assert!(is_harmful(USUAL, USUAL, |_| Requests { ok: 1, failed: 1 }));
+    let sick = Requests { ok: 750, failed: 250 };
+    let aborts = (0..STAGES)
+        .map(StdRng::seed_from_u64)
+        .filter_map(|mut random| is_harmful(sick, USUAL, |_| draw(&mut random, 5, 0.25)).then_some(()));
+    assert!(aborts.count() as u64 <= STAGES / 100);
+}
+
+#[test]
+fn a_short_past_in_an_outage_makes_no_host_sick() {
+    let past = failure_rates::past(Requests { ok: 10, failed: 10 }, Requests { ok: 850, failed: 150 }).unwrap();
+    assert_eq!(past.own, past.of_others);
 }
 
 #[test]
 fn a_canary_has_a_past_after_ten_requests_or_one_failure() {
-    let usual = Requests { ok: 990, failed: 10 };
     for (ok, failed, expected) in [(9, 0, false), (10, 0, true), (0, 1, true)] {
-        assert_eq!(windows::past(Requests { ok, failed }, usual).is_some(), expected, "{ok} ok, {failed} failed");
+        assert_eq!(failure_rates::past(Requests { ok, failed }, USUAL).is_some(), expected, "{ok} ok, {failed} failed");
     }
 }

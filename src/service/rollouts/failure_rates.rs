@@ -1,7 +1,7 @@
 //! Decides whether canaries fail more requests than they would on published values.
 //!
 //! Instances are assigned to a rollout, and requests are not. So a test on pooled requests would blame the change for a
-//! sick host or a burst. Each canary is expected to fail as in its own past, plus the rise among the other instances, and
+//! sick host or a burst. Each canary is expected to fail as in its own past, plus the rise among the other instances (G7), and
 //! the excess must last for several windows. ADR 006 has the measured effect of these constants.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -14,17 +14,19 @@ use confman_core::model::{InstanceId, PastFailures};
 use super::history::Requests;
 
 limits! {
-    /// The canaries are judged by this many windows.
+    /// The canaries are judged by this many windows. Three bad ones are harm (B7), and a shorter burst is none.
     WINDOWS: usize = 5;
     BAD_WINDOWS_MIN: usize = 3;
-    /// A window stays open until it has this many requests, or is bad.
+    /// A window stays open until it has this many requests, or is bad. So a quiet service shows its harm too (B7).
     REQUESTS_MIN: u64 = 50;
-    /// A bad window has this many failures, and exceeds the expected number by this many standard deviations.
+    /// A bad window has this many failures, and exceeds the expected number by this many standard deviations. A sick
+    /// host with few requests has neither (G6).
     FAILURES_MIN: u64 = 3;
 }
 
 const DEVIATIONS_MIN: f64 = 2.5;
-/// Its rate also exceeds twice the expected one by the first margin, or the expected one by the second.
+/// Its rate also exceeds twice the expected one by the first margin, or the expected one by the second. A
+/// busy host varies by more than chance (G6), and twice the rate of a sick one would hide harm (B7).
 const MARGIN_MIN: f64 = 0.01;
 const MARGIN_MAX: f64 = 0.12;
 /// A smaller fall among the other instances may be the end of a burst on one of them.
@@ -62,7 +64,7 @@ pub(super) struct Sample {
 #[derive(Default)]
 struct Window {
     sample: Sample,
-    /// Whether it is bad also without the worst of several canaries.
+    /// Whether it is bad also without the worst of several canaries, which may have a burst (G6).
     is_broad: bool,
     /// The canaries that are bad by themselves.
     culprits: BTreeSet<InstanceId>,
@@ -86,14 +88,14 @@ pub(super) fn length(bake: Option<Duration>) -> Duration {
 
 /// The past of a canary. `None` if it has too few requests to show a sick host.
 pub(super) fn past(own: Requests, of_others: Requests) -> Option<PastFailures> {
-    // A short past may lie within an outage of all instances, and would then look like that of a sick host.
+    // A short past may lie within an outage of all instances, and would then look like that of a sick host (B7).
     let may_be_outage = own.total() < 2 * REQUESTS_MIN.get() && of_others.rate() > RECOVERY_MIN;
     let rate = if may_be_outage { likely_max(own).min(of_others.rate()) } else { likely_max(own) };
     let past = PastFailures { own: (rate * PER) as u16, of_others: (of_others.rate() * PER) as u16 };
     (own.total() >= 10 || own.failed > 0).then_some(past)
 }
 
-/// The sum for some instances. The worst of three or more is left out, so that a sick one hides nothing.
+/// The sum for some instances. The worst of three or more is left out, so that a sick one hides nothing (B7).
 pub(super) fn typical(instances: impl Iterator<Item = Requests>) -> Requests {
     let all: Vec<_> = instances.filter(|requests| requests.total() > 0).collect();
     let sum: Requests = all.iter().copied().sum();
@@ -133,9 +135,9 @@ impl Windows {
         let mut recent = open.sample;
         let is_long_enough = now.since(*self.opened_at.get_or_insert(now)) >= length;
         if is_long_enough && (recent.requests.total() >= REQUESTS_MIN.get() || recent.is_bad()) {
-            // An outage that has ended for the canaries explains no later failures.
+            // An outage that has ended for the canaries explains no later failures (B7).
             self.rate_of_others = self.rate_of_others.map(|rate| rate.min(likely_max(recent.requests) + MARGIN_MIN));
-            // One failure among a few requests must not excuse the canaries for the rest of a stage of 100 %.
+            // One failure among a few requests must not excuse the canaries for the rest of a stage of 100 % (B7).
             if self.of_others.is_empty() && self.requests_of_others < REQUESTS_MIN.get() {
                 self.rate_of_others = None;
             }
@@ -182,7 +184,7 @@ impl Windows {
         let Some(past) = past else { return of_others.max(usual.rate()) };
         let own = f64::from(past.own) / PER;
         let rise = of_others - f64::from(past.of_others) / PER;
-        // An outage in the past of all instances explains nothing once the others have recovered.
+        // An outage in the past of all instances explains nothing once the others have recovered (B7).
         if rise < -RECOVERY_MIN && self.rate_of_others.is_some() && !self.of_others.is_empty() {
             return (own + rise).max(of_others.min(own));
         }
