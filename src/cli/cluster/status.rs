@@ -160,17 +160,3 @@ fn row(node: &ClusterNode) -> Vec<Cell> {
         plain(&node.url),
     ]
 }
-
-#[cfg(test)]
-mod tests {
-    use confman_core::base::AlarmName;
-
-    #[test]
-    fn each_alarm_has_a_runbook() {
-        let page =
-            std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/alarms.md")).expect("the page");
-        for alarm in AlarmName::ALL.iter().map(|name| name.as_str()) {
-            assert!(page.contains(&format!("\n### {alarm}\n")), "src/docs/alarms.md needs an entry for {alarm}");
-        }
-    }
-}

@@ -1,7 +1,7 @@
 //! All alarms, each with its name, its title, and the advice that its detail does not give.
 //!
-//! The name is also the heading of its runbook in `src/docs/alarms.md`. The console reads this table from
-//! `src/console/api/alarms.json`, which the test below writes with `UPDATE_EXPECT=1`.
+//! The name is also the heading of its runbook in `src/docs/alarms.md`, which must contain the advice. The console reads
+//! this table from `src/console/api/alarms.json`, which a test below writes with `UPDATE_EXPECT=1`.
 
 macro_rules! alarms {
     ($($variant:ident = $text:literal, $title:literal $(, $advice:literal)?;)+) => {
@@ -47,7 +47,7 @@ impl PartialEq<AlarmName> for String {
 alarms! {
     AddressWrong = "address-wrong", "Wrong peer address";
     ApiKeysDiffer = "api-keys-differ", "Nodes accept different keys",
-        "Install the same `[auth]` settings on all nodes, and reload them.";
+        "Give all nodes the same `[auth]` settings, and run `systemctl reload confman`.";
     CatchingUp = "catching-up", "Catching up";
     CertificateExpires = "certificate-expires", "A certificate expires";
     ChangeFailed = "change-failed", "Change failed",
@@ -55,7 +55,7 @@ alarms! {
     ChangeOverdue = "change-overdue", "Change overdue",
         "The timer continues by itself once the cause is gone.";
     ClocksDiffer = "clocks-differ", "Clocks differ",
-        "Correct the clock of the node, and check its time synchronization.";
+        "Check `timedatectl status`, and turn on NTP.";
     CutOff = "cut-off", "Cut off";
     DescriptorsExhausted = "descriptors-exhausted", "Too many open files";
     DiskFull = "disk-full", "Disk full";
@@ -65,7 +65,7 @@ alarms! {
     ErasureUnfinished = "erasure-unfinished", "Erasure unfinished";
     HandoverPostponed = "handover-postponed", "Handover postponed";
     HistoryDiffers = "history-differs", "Nodes have different history settings",
-        "Install the same `[history]` settings, and restart the nodes that had others.";
+        "Give all nodes the same `[history]` settings, and restart those that had others.";
     HooksFailing = "hooks-failing", "A hook keeps failing";
     HooksPaused = "hooks-paused", "Hooks are paused";
     IssuerKeysMissing = "issuer-keys-missing", "Keys of an issuer are missing";
@@ -81,9 +81,9 @@ alarms! {
     MoveWaits = "move-waits", "A move waits";
     NoLeader = "no-leader", "No leader";
     NoMajority = "no-majority", "No majority",
-        "Restore the nodes or the network. The cluster then continues by itself. If a majority is lost for good, follow Disaster recovery in the manual.";
+        "Start the missing nodes with `systemctl start confman`, or repair the network. The cluster then continues by itself.";
     NoProgress = "no-progress", "No progress",
-        "The node serves old data. It catches up by itself once the cause is gone.";
+        "Send its clients to other nodes.";
     NoService = "no-service", "Serves no clients";
     NotAMember = "not-a-member", "Not a member",
         "If the node waits to be added, run the command in its log. If it was removed, stop it.";
@@ -96,9 +96,9 @@ alarms! {
     SnapshotFailing = "snapshot-failing", "Cannot store a snapshot";
     SplitWaits = "split-waits", "A split waits";
     StateDamaged = "state-damaged", "Damaged store",
-        "Restart the node. It repairs itself, or logs what it cannot repair.";
+        "Run `systemctl restart confman`. The node repairs itself, or logs what it cannot repair.";
     StateHashMismatch = "state-hash-mismatch", "Nodes have different data",
-        "Keep both data directories and report the bug. Replace the node that differs from all others with `confman cluster replace`.";
+        "Keep both data directories, and report the bug. Replace the node that differs from all others.";
     StoreSlow = "store-slow", "Slow store";
     StoreStuck = "store-stuck", "Stuck store";
     Unreachable = "unreachable", "Unreachable";
@@ -110,6 +110,17 @@ mod tests {
     use serde_json::{Map, json};
 
     use super::*;
+
+    #[test]
+    fn the_manual_has_a_runbook_with_the_advice_of_each() {
+        let page = include_str!("../../docs/alarms.md");
+        for alarm in AlarmName::ALL {
+            let heading = format!("\n### {}\n", alarm.as_str());
+            let (_, rest) = page.split_once(&heading).unwrap_or_else(|| panic!("alarms.md lacks {heading}"));
+            let runbook = rest.split("\n#").next().unwrap().replace('\n', " ");
+            assert!(runbook.contains(alarm.advice().unwrap_or_default()), "{alarm:?} lacks its advice: {runbook}");
+        }
+    }
 
     #[test]
     fn the_console_has_the_same_table() {
