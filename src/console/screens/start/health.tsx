@@ -17,7 +17,7 @@ const REFRESH_MS = 5000;
 
 type LinkedFinding = Omit<Finding, "advice"> & { href: string };
 
-function findingsOf(hook: Hook): LinkedFinding[] {
+function findingsOfHook(hook: Hook): LinkedFinding[] {
   const [{ name, paused }, last] = [hook, failureOf(hook)];
   const href = link("hooks", { name });
   if (paused) return [{ href, tone: "warning", title: `Hook ${name} is paused`, detail: "a backup was restored" }];
@@ -46,7 +46,7 @@ export function Health({ onRevert }: { onRevert: OnRevert }): VNode {
     ...unknown("cluster", cluster.error),
     ...(cluster.data ? findingsOf(cluster.data) : []).map((it) => ({ ...it, href: link("cluster") })),
     ...unknown("hooks", hooks.error),
-    ...(hooks.data ?? []).flatMap(findingsOf),
+    ...(hooks.data ?? []).flatMap(findingsOfHook),
   ];
   return (
     <section class="stack start-health" aria-label="Health" aria-live="polite">
