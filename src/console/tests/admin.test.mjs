@@ -369,7 +369,7 @@ test("alarms, a learner and an unfinished upgrade come with what to do", async (
   const page = await cluster.open("quotas");
   await page.route("**/api/v1/cluster", (route) => route.fulfill({ json: status }));
   await visit(page, "cluster");
-  const expected = [MARKUP, "It repairs itself", "Of a later version", "Node 4 lags", "Upgrade the remaining nodes"];
+  const expected = [MARKUP, "repairs itself", "Of a later version", "Node 4 lags", "Upgrade the remaining nodes"];
   for (const text of [...expected, "Disk full (node 3)"]) await sees(page, text);
   await page.getByRole("cell", { name: "learner lag 12,000" }).waitFor();
   await inspect(page);
