@@ -119,8 +119,8 @@ fn row(instance: &Instance) -> Vec<Cell> {
     };
     let failing = instance.fails_requests.then(|| "nearly all requests fail".to_owned());
     let restart = restart_keys([instance]).map(|keys| format!("needs a restart: {keys}"));
-    let alarm = Vec::from_iter(failing.into_iter().chain(restart));
-    let alarm = (!alarm.is_empty()).then(|| alarm.join("; "));
+    let problems: Vec<_> = failing.into_iter().chain(restart).collect();
+    let alarm = (!problems.is_empty()).then(|| problems.join("; "));
     let canary = rollout.as_ref().filter(|_| processes > 0).map(|rollout| format!("canary of the rollout {rollout}"));
     let crash = instance.crashed.then(|| match &rollout {
         Some(rollout) => format!("crashed on the values of the rollout {rollout}: see its log"),

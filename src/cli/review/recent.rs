@@ -86,8 +86,9 @@ async fn problems_of_descendants(client: &Client, top: &str) -> Result<Vec<Recen
     let mut all = client.recent(&RecentRequest { limit: Some(1), ..RecentRequest::default() }).await?;
     add_names(client, &mut all).await;
     let mut problems = all.problems;
-    let is_of_descendant =
-        |it: &RecentProblem| it.others.iter().chain([&it.namespace]).any(|it| descendants.contains(it.as_str()));
+    let is_of_descendant = |problem: &RecentProblem| {
+        problem.others.iter().chain([&problem.namespace]).any(|namespace| descendants.contains(namespace.as_str()))
+    };
     problems.retain(|problem| problem.change.is_none() && is_of_descendant(problem));
     Ok(problems)
 }

@@ -250,8 +250,10 @@ mod tests {
             (NodeId(4), candidate(None, 2)),
             (NodeId(5), candidate(Some(Impairment::NoMasterKey), 1)),
         ]);
-        let better =
-            |own| Vec::from_iter(Impairments { own, candidates: candidates.clone() }.better().iter().map(|it| it.0));
+        let better = |own| {
+            let impairments = Impairments { own, candidates: candidates.clone() };
+            impairments.better().iter().map(|node| node.0).collect::<Vec<_>>()
+        };
         assert_eq!(better(Impairment::IssuerUnreachable), [4, 2]);
         assert_eq!(better(Impairment::NoMasterKey), [4, 2, 3]);
         assert_eq!(better(Impairment::NoClients), [4, 2, 3, 5]);

@@ -81,7 +81,7 @@ alarms! {
     MoveWaits = "move-waits", "A move waits";
     NoLeader = "no-leader", "No leader";
     NoMajority = "no-majority", "No majority",
-        "Start the missing nodes with `systemctl start confman`, or repair the network. The cluster then continues by itself.";
+        "Start the missing nodes with `systemctl start confman`, or repair the network. The cluster then continues by itself. Use disaster recovery only if the nodes are lost for good.";
     NoProgress = "no-progress", "No progress",
         "Send its clients to other nodes.";
     NoService = "no-service", "Serves no clients";
@@ -98,7 +98,7 @@ alarms! {
     StateDamaged = "state-damaged", "Damaged store",
         "Run `systemctl restart confman`. The node repairs itself, or logs what it cannot repair.";
     StateHashMismatch = "state-hash-mismatch", "Nodes have different data",
-        "Keep both data directories, and report the bug. Replace the node that differs from all others.";
+        "Keep both data directories, and report the bug. Replace the node that differs from all others with `confman cluster replace`.";
     StoreSlow = "store-slow", "Slow store";
     StoreStuck = "store-stuck", "Stuck store";
     Unreachable = "unreachable", "Unreachable";

@@ -168,7 +168,8 @@ fn is_overridden<V: View>(
     descendant: &Namespace,
     (source, key): (&Namespace, &Key),
 ) -> Result<bool, V::Error> {
-    for earlier in lineage_in(view, std::slice::from_ref(descendant))?.iter().take_while(|it| *it != source) {
+    let lineage = lineage_in(view, std::slice::from_ref(descendant))?;
+    for earlier in lineage.iter().take_while(|namespace| *namespace != source) {
         let exists = match is_set.get(&(earlier, key)) {
             Some(is_set) => *is_set,
             None => matches!(view.key(earlier, key)?, Some(KeyState::Live(_))),

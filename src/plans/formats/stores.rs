@@ -141,7 +141,7 @@ fn azure_leaf(pair: &Pair<'_>, label: Option<String>) -> Leaf {
     let value_type = if is_json { ValueType::Json } else { ValueType::String };
     let mut leaf = Leaf::new(*line, key.clone(), value.map(|value| (value_type, value)))
         .changed(media_type.contains("keyvaultref").then_some("the reference to Key Vault is imported, not the secret"))
-        .with_warning(members.get("locked").filter(|it| it.get() == "true").map(|_| "its lock is left out"));
+        .with_warning(members.get("locked").filter(|locked| locked.get() == "true").map(|_| "its lock is left out"));
     leaf.origin = Some(label.as_ref().map_or("no label".to_owned(), |label| format!("label {:?}", clipped(label))));
     let is_implied = content_type.is_empty() || (is_json && content_type == "application/json");
     let own = [(AZURE_LABEL, label), (AZURE_CONTENT_TYPE, (!is_implied).then_some(content_type))];

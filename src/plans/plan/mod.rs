@@ -262,8 +262,8 @@ impl Plan {
         settings.iter().for_each(|(namespace, new)| family.set(namespace, new.parents.clone()));
         removed.iter().for_each(|namespace| family.set(namespace, Vec::new()));
         let descendants_of = |namespace| family.descendants(namespace).into_iter().map(str::to_owned).collect();
-        let descendants =
-            by_key.keys().chain(settings.keys()).chain(&removed).map(|it| (it.clone(), descendants_of(it))).collect();
+        let changed = by_key.keys().chain(settings.keys()).chain(&removed);
+        let descendants = changed.map(|namespace| (namespace.clone(), descendants_of(namespace))).collect();
         let mut plan = Plan { state, family, steps, by_key, descendants, settings, notes, pace };
         plan.notes.problems.extend(plan.refused_parents());
         plan

@@ -79,7 +79,7 @@ pub fn register_expiry_metrics(metrics: &Metrics, ports: Vec<PortTls>, provider_
 
 fn alarm(expiries: &[(&str, OffsetDateTime)], now: OffsetDateTime) -> Option<LocalAlarm> {
     let mut ending = Vec::new();
-    // The certificate of a client is no alarm of the node.
+    // The node raises no alarm for the certificate of a client.
     for (kind, at) in expiries.iter().filter(|(kind, _)| *kind != "client") {
         let (what, notice) = match kind.strip_suffix("-authority") {
             Some(kind) => (format!("{kind} certificate authority"), AUTHORITY_EXPIRES_SOON),

@@ -206,7 +206,7 @@ impl<'a> Examiner<'a> {
     fn note_restart(&self, record: &mut CanaryRecord, processes: &Processes, waited: &[&Report]) {
         let ended = processes.reports().filter(|report| !report.is_running() && self.wants_restart_of(report, waited));
         let Some(ended_ago) = ended.map(|report| report.age).min() else { return };
-        // A worker that has died before the rollout seems to run for some seconds. It is no successor (G5).
+        // A worker that died before the rollout seems to run for some seconds, and must not count as a successor (G5).
         let may_succeed =
             |report: &&Report| report.started_ago() < ended_ago || report.overlay() == Some(self.rollout());
         let Some(started_ago) = processes.running().filter(may_succeed).map(Report::started_ago).min() else { return };
@@ -289,7 +289,7 @@ impl<'a> Examiner<'a> {
             }
             let count = count.max(*setbacks);
             // Independent endings scatter by the root of their number. A failure needs three such deviations more,
-            // so that a busy minute of recycled workers is none (G5).
+            // so that a busy minute of recycled workers does not count as one (G5).
             count >= limit && (per_day == 0 || f64::from(count) > 2.0 * usual + 3.0 * usual.sqrt() + 2.0)
         };
         if has_too_many(&turnover.vanished, baseline.vanished, &mut setbacks.vanished, ENDINGS_MAX.vanished) {
@@ -309,7 +309,7 @@ impl<'a> Examiner<'a> {
         let progress = &self.attempt.progress;
         let since_ago = record.since.map_or(Duration::MAX, |since| self.ago(since));
         let is_witness = |report: &&Report| {
-            // The successor of a process may need a long time to start, which is no part of the stage (B4).
+            // The successor of a process may need a long time to start, which does not count for the stage (B4).
             let is_recent = report.is_running() || report.age + JITTER.get() < since_ago;
             let runs_it = report.rollout() == Some(self.rollout()) && !report.needs_restart();
             is_recent && runs_it && !report.details.is_unaffected

@@ -14,7 +14,7 @@ use confman_core::model::{InstanceId, PastFailures};
 use super::history::Requests;
 
 limits! {
-    /// The canaries are judged by this many windows. Three bad ones are harm (B7), and a shorter burst is none.
+    /// The canaries are judged by this many windows. Three bad ones show harm (B7). A shorter burst is ignored.
     WINDOWS: usize = 5;
     BAD_WINDOWS_MIN: usize = 3;
     /// A window stays open until it has this many requests, or is bad. So a quiet service shows its harm too (B7).

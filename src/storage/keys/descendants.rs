@@ -95,7 +95,7 @@ impl StateView {
         Ok(descendants_of)
     }
 
-    /// For each event, whether one of the descendants has inherited it.
+    /// Returns a flag for each event, which is set if one of the descendants has inherited the event.
     pub fn inherited_by(&self, descendants: &[Namespace], events: &[AuditEvent]) -> Result<Vec<bool>, StoreError> {
         let descendants_of = self.descendants_by_ancestor(descendants, ParentsByNamespace::new())?;
         events.iter().map(|event| self.is_inherited(&descendants_of, event)).collect()

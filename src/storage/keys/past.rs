@@ -63,7 +63,7 @@ pub struct DiffPage {
 impl StateView {
     /// The states of a key before `before`, including the current one, newest first: at most `limit`, and fewer if they
     /// would exceed `bytes_max` of JSON, but at least one if there is one. The history ends with the state at the
-    /// floor, however far trimming has progressed. The states are as they are stored: see [`StateView::conceal_history`].
+    /// floor, however far trimming has progressed. Secrets are not concealed yet: see [`StateView::conceal_history`].
     pub fn read_history(
         &self,
         namespace: &Namespace,

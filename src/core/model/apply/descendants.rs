@@ -20,7 +20,8 @@ impl<V: View> Transition<'_, V> {
                 let policies = Policies::above(self.view, [&descendant])?.0.into_iter();
                 let skipped = policies.filter(|(_, (_, policy))| policy.approvals > 0 || policy.requires_stages());
                 let prefixes = skipped.map(|(prefix, _)| prefix);
-                for namespace in prefixes.flat_map(|prefix| [prefix, descendant.clone()]).filter(|it| it != source) {
+                let namespaces = prefixes.flat_map(|prefix| [prefix, descendant.clone()]);
+                for namespace in namespaces.filter(|namespace| namespace != source) {
                     told.entry(namespace).or_default().insert(source.as_str());
                 }
             }

@@ -135,10 +135,10 @@ impl<V: View> Transition<'_, V> {
         {
             return Ok(Some(refusal));
         }
-        let (policies, descendants) = (schemas.policies.with_schemas(), schemas.descendants);
+        let policies = schemas.policies.with_schemas();
         let checked = self.command.write.checked();
         let checked = checked.filter(|checked| {
-            checked.policies == policies && checked.source == source && checked.descendants == descendants
+            checked.policies == policies && checked.source == source && checked.descendants == schemas.descendants
         });
         Ok(match checked {
             None => Some(Outcome::Unchecked),
