@@ -117,6 +117,7 @@ impl PeerHandle {
         secret: Option<Secret>,
         guard: Arc<dyn PeerGuard>,
         service: Arc<dyn PeerService>,
+        heard: HeardTime,
     ) -> PeerHandle {
         let context = Arc::new(Context {
             host: host.clone(),
@@ -127,7 +128,7 @@ impl PeerHandle {
             service,
             refusals: LastRefusals::default(),
             sessions: Sessions::default(),
-            heard: HeardTime::default(),
+            heard,
             qualities: Qualities::default(),
             links: Mutex::default(),
             handshakes: Mutex::default(),

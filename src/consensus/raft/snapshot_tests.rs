@@ -30,7 +30,7 @@ const GROUP: GroupId = GroupId::MAIN;
 const RESERVE: u64 = 8 << 20;
 
 async fn storage(fake: &FakeHost) -> GroupStorage {
-    let apply = ApplyHandle::start(&fake.host, GROUP, ApplySettings::OF_TESTS).await.unwrap();
+    let apply = ApplyHandle::start(&fake.host, GROUP, ApplySettings::OF_TESTS, Default::default()).await.unwrap();
     let snapshots = Snapshots::open(&fake.host, GROUP).await.unwrap();
     let settings = WalSettings { segment_bytes: 8 << 10, reserve_bytes: 0 };
     let wal = Wal::open(&fake.host, GROUP, settings, None).await.unwrap();
@@ -199,7 +199,7 @@ async fn no_snapshot_is_built_from_a_damaged_store() {
         assert!(storage.apply.status().alarm.is_some());
         assert!(machine.try_create_snapshot_builder(false).await.is_none());
         storage.apply.stop().await;
-        let next = ApplyHandle::start(&fake.host, GROUP, ApplySettings::OF_TESTS).await.unwrap();
+        let next = ApplyHandle::start(&fake.host, GROUP, ApplySettings::OF_TESTS, Default::default()).await.unwrap();
         assert_eq!(next.status().applied, None, "the next start rebuilds the state");
     }
 }
@@ -279,7 +279,7 @@ impl PeerService for Nobody {
 /// A node without a cluster.
 async fn fresh_node(fake: &FakeHost, storage: &GroupStorage) -> (RaftHandle, RaftServer) {
     let identity = Identity { cluster: "c".into(), node: NodeId(1), storage: StorageId(1) };
-    let peers = PeerHandle::start(&fake.host, identity, None, Arc::new(Nobody), Arc::new(Nobody));
+    let peers = PeerHandle::start(&fake.host, identity, None, Arc::new(Nobody), Arc::new(Nobody), Default::default());
     super::start::<TokioRuntime>(&fake.host, raft_settings(NodeId(1)), storage.clone(), peers).await.unwrap()
 }
 
@@ -409,7 +409,8 @@ async fn a_snapshot_damaged_on_the_sender_stops_the_sender() {
         bytes[at] ^= u8::from(rotten);
         fake.files.set_contents(path, bytes);
         let identity = Identity { cluster: "c".into(), node: NodeId(1), storage: StorageId(1) };
-        let peers = PeerHandle::start(&fake.host, identity, None, Arc::new(Nobody), Arc::new(Nobody));
+        let peers =
+            PeerHandle::start(&fake.host, identity, None, Arc::new(Nobody), Arc::new(Nobody), Default::default());
         let mut network = Arc::new(Network {
             host: fake.host.clone(),
             node: NodeId(1),

@@ -160,14 +160,14 @@ async fn start_node(id: NodeId, net: &Net, config: &RaftConfig) -> TestNode {
     let mut fake = fake::host().seeded(id.0);
     fake.host = Host { peers: Arc::new(net.join(id)), ..fake.host };
     let host = &fake.host;
-    let apply = ApplyHandle::start(host, GROUP, ApplySettings::OF_TESTS).await.unwrap();
+    let apply = ApplyHandle::start(host, GROUP, ApplySettings::OF_TESTS, Default::default()).await.unwrap();
     let snapshots = Snapshots::open(host, GROUP).await.unwrap();
     let settings = WalSettings { segment_bytes: 8 << 10, reserve_bytes: 0 };
     let wal = Wal::open(host, GROUP, settings, None).await.unwrap();
     let service = Arc::new(Service { own: member(id), wal: wal.clone(), server: OnceLock::new() });
     let identity = Identity { cluster: "c".into(), node: id, storage: StorageId(id.0.into()) };
     let secret = Some(Secret("a secret of tests".into()));
-    let peers = PeerHandle::start(host, identity, secret, Arc::new(Everyone), service.clone());
+    let peers = PeerHandle::start(host, identity, secret, Arc::new(Everyone), service.clone(), Default::default());
     let storage = GroupStorage { wal, apply: apply.clone(), snapshots };
     let settings = RaftSettings { raft: config.clone(), ..raft_settings(id) };
     let (raft, server) = super::start::<TokioRuntime>(host, settings, storage, peers).await.unwrap();

@@ -118,7 +118,9 @@ impl StoreBuilder<TestTypes, LogStore, WithoutGaps, Arc<FakeHost>> for Stores {
     async fn build(&self) -> Result<(Arc<FakeHost>, LogStore, WithoutGaps), StorageError<TestTypes>> {
         let fake = Arc::new(fake::host());
         let group = GroupId::MAIN;
-        let apply = ApplyHandle::start(&fake.host, group, ApplySettings::OF_TESTS).await.expect("an empty store opens");
+        let apply = ApplyHandle::start(&fake.host, group, ApplySettings::OF_TESTS, Default::default())
+            .await
+            .expect("an empty store opens");
         let snapshots = Snapshots::open(&fake.host, group).await.expect("no snapshots is fine");
         let settings = WalSettings { segment_bytes: 8 << 10, reserve_bytes: 0 };
         let wal = Wal::open(&fake.host, group, settings, None).await.expect("an empty log opens");

@@ -460,7 +460,7 @@ impl<'a> Lines<'a> {
 #[cfg(test)]
 mod mistakes;
 #[cfg(test)]
-mod round_trips;
+mod round_trip_tests;
 #[cfg(test)]
 mod sizes;
 #[cfg(test)]

@@ -18,7 +18,6 @@ pub(super) fn start(host: &Host, replica: &Replica, context: &Context) -> Duties
     let Context { config, services, main, journal, served, reclaiming, .. } = context;
     let Replica { api, raft, storage, .. } = replica;
     served.resume(host, raft, &storage.apply);
-    services.groups.listen_to(&storage.apply);
     let duties = Duties {
         host: host.clone(),
         api: api.clone(),

@@ -17,7 +17,7 @@
 //! | `service` | passes requests of other nodes to the right actor |
 //! | `backup` | creates backups for the API actor |
 //! | `bootstrap` | forms new clusters |
-//! | `checks` | reports slow disks and stores, and bad links |
+//! | `alarms` | raises the alarms about disks, stores and links |
 //! | `groups` | runs the replicas of the other Raft groups, and drives splits and moves |
 //! | `duties` | starts what any replica does by itself: the next five, hooks and rollouts |
 //! | `reclaimer` | frees disk space |
@@ -27,9 +27,9 @@
 //! | `retention` | decides how much history is kept |
 
 mod addresses;
+mod alarms;
 mod backup;
 mod bootstrap;
-mod checks;
 mod duties;
 pub mod event_file;
 mod groups;
@@ -71,7 +71,7 @@ use confman_service::health::{HealthOptions, HistoryLimits};
 use confman_service::oidc::IdentityProvider;
 use confman_service::replica::Vault;
 pub use confman_service::secrets::MasterKeys;
-use confman_storage::apply::{ApplyError, ApplyHandle};
+use confman_storage::apply::{ApplyError, ApplyHandle, GroupSignals};
 use confman_storage::audit::AuditHandle;
 use confman_storage::log::LogError;
 use futures_util::FutureExt;
@@ -166,7 +166,9 @@ impl Node {
         let own = peer::Addresses { peer: config.peer.address.clone(), url: config.http.url.clone() };
         let member = Member { peer: own.peer.clone(), url: own.url.clone(), storage };
         let first_member = restore::FirstMember { node, member: member.clone() };
-        let stores = storage::open::<R>(&host, GroupId::MAIN, &config.storage, Some((&first_member, startup))).await?;
+        let signals = GroupSignals::default();
+        let stores =
+            storage::open::<R>(&host, GroupId::MAIN, &config.storage, &signals, Some((&first_member, startup))).await?;
         let GroupStorage { wal, apply, .. } = stores.clone();
         let served = Served::take(&host).await?;
         wal.register(metrics);
@@ -179,7 +181,9 @@ impl Node {
             Guard::new(&host, node, wal.clone(), members.clone(), address_book.clone(), versions, started.clone());
         let service = Service { own: member, wal: wal.clone(), address_book: address_book.clone(), actors: started };
         let identity = peer::Identity { cluster: config.cluster.clone(), node, storage };
-        let peers = PeerHandle::start(&host, identity, config.peer.secret.clone(), Arc::new(guard), Arc::new(service));
+        let secret = config.peer.secret.clone();
+        let peers =
+            PeerHandle::start(&host, identity, secret, Arc::new(guard), Arc::new(service), signals.heard.clone());
         peers.register(metrics);
         // From here on, no part of the node goes by the wall clock of this machine alone.
         let host = Host { clock: peers.clock().clone(), ..host };
@@ -194,10 +198,10 @@ impl Node {
 
         // The features, and the actors that a node has only once.
         let ServiceParts { services, health, reports, own_requests, relayed_reads } =
-            Services::build(main.api.clone(), service_options(&config, startup));
+            Services::build(main.api.clone(), signals.clone(), service_options(&config, startup));
         let others = groups::Replicas::default();
         services.register(metrics);
-        checks::Checks::new(&host, &peers, &raft, &apply, &others).start(metrics);
+        alarms::Checks::new(&host, &peers, &raft, &apply, &others).start(metrics);
         host.spawn("health", health.run());
         host.spawn("reports", reports.run());
         host.spawn("own-requests", services.clone().serve_own(own_requests));
@@ -209,6 +213,7 @@ impl Node {
             config: config.clone(),
             services: services.clone(),
             main: apply.clone(),
+            signals,
             peers: peers.clone(),
             replicas: others.clone(),
             traces: startup.traces(),

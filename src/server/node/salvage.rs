@@ -102,7 +102,7 @@ async fn replica<R: AsyncRuntime>(
     entries: Entries,
     proven: Option<LogId>,
 ) -> Result<Option<Salvaged>, StartError> {
-    let storage = storage::open::<R>(host, group, &STORAGE, None).await?;
+    let storage = storage::open::<R>(host, group, &STORAGE, &Default::default(), None).await?;
     let GroupStorage { wal, apply, snapshots } = &storage;
     let known = [
         wal.committed(),

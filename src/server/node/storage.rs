@@ -2,7 +2,7 @@ use confman_consensus::raft::GroupStorage;
 use confman_core::base::{GroupId, LogId};
 use confman_core::config::StorageConfig;
 use confman_core::host::Host;
-use confman_storage::apply::{ApplyHandle, ApplySettings};
+use confman_storage::apply::{ApplyHandle, ApplySettings, GroupSignals};
 use confman_storage::log::{LogError, Snapshots, Wal, WalSettings};
 use openraft::AsyncRuntime;
 
@@ -19,6 +19,7 @@ pub(super) async fn open<R: AsyncRuntime>(
     host: &Host,
     group: GroupId,
     config: &StorageConfig,
+    signals: &GroupSignals,
     of_main: Option<(&FirstMember, &Startup)>,
 ) -> Result<GroupStorage, StartError> {
     let limits = ApplySettings {
@@ -26,7 +27,7 @@ pub(super) async fn open<R: AsyncRuntime>(
         reserve_bytes: config.reserve_bytes,
         newest: config.newest,
     };
-    let apply = ApplyHandle::start(host, group, limits).await?;
+    let apply = ApplyHandle::start(host, group, limits, signals.clone()).await?;
     let enter = |stage| of_main.map(|(_, startup)| startup.enter(stage));
     enter(Stage::Snapshot);
     let snapshots = Snapshots::open(host, group).await?;
@@ -118,7 +119,9 @@ mod tests {
 
     async fn started(fake: &FakeHost) -> Result<GroupStorage, StartError> {
         let first_member = FirstMember { node: NodeId(1), member: Member::default() };
-        open::<TokioRuntime>(&fake.host, GROUP, &CONFIG, Some((&first_member, &Startup::new(&fake.host, 0)))).await
+        let startup = Startup::new(&fake.host, 0);
+        open::<TokioRuntime>(&fake.host, GROUP, &CONFIG, &GroupSignals::default(), Some((&first_member, &startup)))
+            .await
     }
 
     async fn append(stores: &GroupStorage, term: u64, indexes: std::ops::Range<u64>) {

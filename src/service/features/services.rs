@@ -7,6 +7,7 @@ use confman_core::base::GroupId;
 use confman_core::base::limits::limits;
 use confman_core::config::RolloutWaits;
 use confman_core::metrics::Metrics;
+use confman_storage::apply::GroupSignals;
 
 use super::backup::Backups;
 use super::compare::Comparisons;
@@ -102,8 +103,8 @@ pub struct Services {
 
 impl Services {
     /// Builds the features on the replica of group 0.
-    pub fn build(main: ApiHandle, options: ServiceOptions) -> ServiceParts {
-        let groups = Locator::new(main);
+    pub fn build(main: ApiHandle, signals: GroupSignals, options: ServiceOptions) -> ServiceParts {
+        let groups = Locator::new(main, signals);
         let contacts = Contacts::new(&groups);
         let (transport, own_requests) = Transport::new(&groups);
         let gateway = Gateway::new(&groups, &contacts, &transport);

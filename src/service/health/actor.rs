@@ -13,7 +13,7 @@ use confman_core::metrics::WeakChecks;
 use confman_core::wire::{AlarmKind, Warning};
 use tokio::sync::{mpsc, watch};
 
-use super::alarms::{Alarm, Mismatches};
+use super::mismatches::{Alarm, Mismatches};
 use super::report::HistoryLimits;
 use super::timers::{Overdue, TimerStatus};
 use crate::replica::ApiHandle;

@@ -11,7 +11,7 @@ use confman_core::base::{Level, NodeId, WallTime};
 use confman_core::wire::AlarmKind;
 use futures_util::future::join_all;
 
-use super::alarms::{damaged, history_that_differs, key_sets_that_differ, state_mismatches};
+use super::mismatches::{damaged, history_that_differs, key_sets_that_differ, state_mismatches};
 use super::no_report::NoReport;
 use super::report::NodeConditions;
 use super::{Alarm, HealthHandle, HistoryLimits, NodeReport, Upgrade, clocks};

@@ -19,12 +19,12 @@
 //! their conditions with their reports, so `GET /cluster` has those of all members that the node reaches.
 
 mod actor;
-mod alarms;
 mod clocks;
 mod groups;
 mod handover;
 mod members;
 mod metrics;
+mod mismatches;
 mod no_report;
 #[cfg(test)]
 mod pinned;
@@ -36,9 +36,9 @@ mod upgrade;
 mod warnings;
 
 pub use self::actor::{HealthActor, HealthHandle, HealthOptions};
-pub use self::alarms::Alarm;
 pub use self::groups::GroupView;
 pub use self::members::{ClusterView, MemberView, VoterReports};
+pub use self::mismatches::Alarm;
 pub use self::report::{HistoryLimits, NodeReport, Reads};
 pub use self::timers::{OVERDUE_AFTER, Obstacle, Overdue, TimerStatus};
 pub use self::upgrade::{Upgrade, Waits, outdated_advice, raise_level};

@@ -7,7 +7,7 @@ use confman_core::base::{AlarmName, GroupId, LogId, NodeId, Term, WallTime};
 use confman_core::config::Unencrypted;
 
 use super::actor::COMPARE_EVERY;
-use super::alarms::{key_sets_that_differ, state_mismatches};
+use super::mismatches::{key_sets_that_differ, state_mismatches};
 use super::report::NodeConditions;
 use super::*;
 use crate::replica::GroupReport;

@@ -7,7 +7,7 @@ use confman_core::model::Namespace;
 use serde::{Deserialize, Serialize};
 
 use super::collected::CollectedReports;
-use super::failing::{Condition, assess};
+use super::published_failures::{Condition, assess};
 use super::status::Targets;
 
 /// The policies that require stages in a namespace. It is sent between nodes.

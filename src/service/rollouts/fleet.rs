@@ -13,10 +13,10 @@ use futures_util::{FutureExt, StreamExt};
 use super::canaries::{Candidate, Eligibility, RolloutView};
 use super::collected::{CollectedReports, NodeReports};
 use super::counts::{self, FleetCounts, Guard};
-use super::failing::{self, Failure, Suspects};
 use super::offer::Followed;
 use super::pages::{self, InstancePage, Listing};
 use super::pick::LabelFilter;
+use super::published_failures::{self, Failure, Suspects};
 use super::refill::is_recovering;
 use super::report::InstanceKey;
 use super::restarts::{self, Restarts};
@@ -188,7 +188,7 @@ impl Rollouts {
         // The ages of reports are from the responses. A failure must not seem earlier than its cause.
         let now = self.host().clock.wall().min(asked_at.after(RESPONSE_TIME.get()));
         unreachable.extend(&reports.unreachable);
-        Ok((failing::failures(&reports, &self.targets(&reports).await?, now), restarts::by_keys(&reports)))
+        Ok((published_failures::failures(&reports, &self.targets(&reports).await?, now), restarts::by_keys(&reports)))
     }
 
     /// Counts the instances of these namespaces, and looks for processes from before a revision.

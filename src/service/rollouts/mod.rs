@@ -67,7 +67,7 @@
 //! | `store` | which reports a node keeps |
 //! | `collected` | merges the reports of all nodes |
 //! | `status` | whether an instance runs what it should |
-//! | `failing`, `symptom` | which instances fail on published values, and what they tell about the cause |
+//! | `published_failures`, `symptom` | which instances fail on published values, and what they tell about the cause |
 //! | `counts` | how many instances of each policy fail |
 //! | `canaries` | which instances are canaries, or can be |
 //! | `objection` | whether those of a namespace can vouch for a change |
@@ -75,7 +75,7 @@
 //! | `wave` | which namespaces a stage holds back at first, if it has many |
 //! | `losses` | whether a stage can do without the namespaces whose canaries have left |
 //! | `restarts`, `takeover` | which instances need a restart, and which new ones take their places as canaries |
-//! | `witness` | whether a canary has run the keys that need a restart |
+//! | `restart_proof` | whether a canary has run the keys that need a restart |
 //! | `turnover` | how the processes of an instance end and are replaced |
 //! | `examiner` | what one canary proves |
 //! | `cohort` | the canaries of a namespace, beside its other instances |
@@ -111,7 +111,6 @@ mod course;
 mod delivery;
 mod driver;
 mod examiner;
-mod failing;
 mod failure_rates;
 mod fleet;
 mod followers;
@@ -123,10 +122,12 @@ mod offer;
 mod pages;
 mod pick;
 mod poll;
+mod published_failures;
 mod refill;
 mod report;
 mod report_actor;
 pub(super) mod requests;
+mod restart_proof;
 mod restarts;
 mod serve;
 mod stage;
@@ -142,7 +143,6 @@ mod traffic;
 mod turnover;
 mod waits;
 mod wave;
-mod witness;
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -159,7 +159,6 @@ pub(super) use self::delivery::PollError;
 pub use self::delivery::Unreadable;
 use self::delivery::{Body, Digests};
 pub use self::driver::Leader;
-pub(super) use self::failing::{Failure, FailureKind, Suspects};
 #[cfg(test)]
 pub(super) use self::followers::LastPoll;
 pub(super) use self::followers::{Followers, GetFollowers};
@@ -170,6 +169,7 @@ use self::offer::{Audience, Offer};
 pub use self::pages::InstancePage;
 pub(super) use self::poll::Recipient;
 pub use self::poll::{News, Poll, Polled};
+pub(super) use self::published_failures::{Failure, FailureKind, Suspects};
 use self::report::FRESH_FOR;
 pub use self::report::{Details, End, InstanceKey, Rejected, Report, Running};
 pub use self::report_actor::ReportActor;

@@ -10,8 +10,8 @@ use confman_core::wire::{Instance, InstanceStatus, Outcomes, Rejection, Reportin
 use super::canaries::{Canary, Candidate, RolloutView};
 use super::collected::{CollectedReports, Processes};
 use super::examiner::{CanaryHealth, Examined, Examiner};
-use super::failing::failing_requests;
 use super::history::Requests;
+use super::published_failures::failing_requests;
 use super::report::{End, InstanceKey};
 use super::restarts::first_keys;
 use super::status::{Targets, Verdict};

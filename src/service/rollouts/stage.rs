@@ -18,12 +18,12 @@ use super::losses::Churn;
 use super::pick::{PUNCTUAL_WITHIN, pick};
 use super::refill::{Refill, Share};
 use super::report::InstanceKey;
+use super::restart_proof::RestartProof;
 use super::takeover::{Takeover, has_made_way, making_way};
 use super::tally::{Tally, describe_rejection, describe_requests, last_fate};
 use super::timing::{Deadline, Timing};
 use super::traffic::Traffic;
 use super::wave::{Turn, UNTIMED_WAVE, Wave};
-use super::witness::Witness;
 
 limits! {
     /// Records that change no values, times or pasts are written together, at most at this interval. A fleet of
@@ -87,7 +87,7 @@ impl Round<'_> {
 #[derive(Default)]
 pub(super) struct Tracker {
     traffic: BTreeMap<Namespace, Traffic>,
-    witness: Witness,
+    restart_proof: RestartProof,
     phase: Phase,
 }
 
@@ -186,7 +186,7 @@ impl Tracker {
             return Err(tally.with_fates(evidence.harmful.map_or_else(|| tally.describe_failures(), describe_requests)));
         }
 
-        self.witness.observe(cohorts, examiner);
+        self.restart_proof.observe(cohorts, examiner);
         let phase = &mut self.phase;
         phase.deadline.add_waits(&attempt.progress, examiner.now, timing);
         let may_pick = timing.now >= phase.deadline.held_until;
@@ -202,7 +202,7 @@ impl Tracker {
         }
         let suspect = evidence.harmful.or(evidence.suspect);
         let mut obstacle = phase.obstacle(round, cohorts, &tally, &vacancies, suspect);
-        if obstacle.is_none() && self.witness.is_missing() {
+        if obstacle.is_none() && self.restart_proof.is_missing() {
             obstacle = Some("no canary that needed a restart had come back at the deadline".to_owned());
         }
         let is_undecided = vacancies.is_awaited || suspect.is_some() || tally.away > 0;

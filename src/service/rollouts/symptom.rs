@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::collected::Processes;
 use super::course::{Held, Spell, Start};
-use super::failing::{Assessed, FailureKind};
 use super::offer::Followed;
+use super::published_failures::{Assessed, FailureKind};
 use super::report::Report;
 use super::store::KEPT_FOR;
 

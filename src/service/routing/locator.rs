@@ -1,16 +1,14 @@
 //! Finds the group of a namespace, and the replica of a group on this node.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use confman_core::base::{GroupId, HeardTime, LogId, Monotonic, NodeId, VersionVector};
 use confman_core::host::Host;
 use confman_core::model::{Grants, Namespace, Registry};
-use confman_storage::apply::ApplyHandle;
+use confman_storage::apply::GroupSignals;
 use confman_storage::keys::Scope;
-use confman_storage::keys::meta::Summary;
 use confman_storage::watch::Filter;
 use tokio::sync::Notify;
 use tokio::sync::futures::OwnedNotified;
@@ -21,19 +19,9 @@ use crate::replica::{ApiHandle, Freshness, GroupReport, ReadError};
 /// The groups of a cluster, as one node knows them.
 pub struct Locator {
     main: ApiHandle,
-    signals: Arc<Signals>,
+    signals: GroupSignals,
     /// Each request reads this cache, so it has a lock.
     rows: Mutex<BTreeMap<GroupId, GroupRow>>,
-}
-
-/// What the Apply actors tell the locator.
-#[derive(Default)]
-struct Signals {
-    heard: HeardTime,
-    /// See [`Locator::splits`].
-    splits: AtomicUsize,
-    split_or_stall: Arc<Notify>,
-    registry_changed: Arc<Notify>,
 }
 
 #[derive(Default)]
@@ -44,9 +32,8 @@ struct GroupRow {
 }
 
 impl Locator {
-    pub(crate) fn new(main: ApiHandle) -> Arc<Locator> {
-        let signals = Signals { heard: main.shared.backend.peers.heard(), ..Signals::default() };
-        Arc::new(Locator { main, signals: Arc::new(signals), rows: Mutex::default() })
+    pub(crate) fn new(main: ApiHandle, signals: GroupSignals) -> Arc<Locator> {
+        Arc::new(Locator { main, signals, rows: Mutex::default() })
     }
 
     /// The replica of group 0.
@@ -66,30 +53,10 @@ impl Locator {
         access(self.rows().entry(group).or_default())
     }
 
-    /// Follows the log time of a replica, and the registry if it is of group 0.
-    pub fn listen_to(&self, apply: &ApplyHandle) {
-        let signals = self.signals.clone();
-        let is_main = apply.group() == GroupId::MAIN;
-        let mut known = Arc::default();
-        apply.listen(move |Summary { registry, log_time, .. }| {
-            if registry.is_unused() {
-                return;
-            }
-            signals.heard.raise(*log_time);
-            if is_main && !Arc::ptr_eq(&known, registry) {
-                known = registry.clone();
-                if signals.splits.swap(registry.groups.len(), Ordering::AcqRel) != registry.groups.len() {
-                    signals.split_or_stall.notify_waiters();
-                }
-                signals.registry_changed.notify_waiters();
-            }
-        });
-    }
-
     /// The number of switches that this node has applied. If it is the same after a read as before, the read has used
     /// the routes that belong to its state.
     pub fn splits(&self) -> usize {
-        self.signals.splits.load(Ordering::Acquire)
+        self.signals.splits()
     }
 
     pub fn registry(&self) -> Arc<Registry> {

@@ -157,7 +157,7 @@ impl World {
         };
         let api = ApiHandle::start(&host, &config, identity, backend, None);
         let ServiceParts { services, health, reports, own_requests, .. } =
-            Services::build(api.clone(), ServiceOptions::default());
+            Services::build(api.clone(), Default::default(), ServiceOptions::default());
         host.spawn("health", health.run());
         host.spawn("reports", reports.run());
         host.spawn("own-requests", services.clone().serve_own(own_requests));

@@ -17,6 +17,7 @@ use super::machine::{Committed, Failed, Loaded, Machine};
 use super::open::{self, OpenStore, StoreSet, Unusable};
 use super::pointer::Pointer;
 use super::published::{self, Published, SnapshotView, lock};
+use super::signals::{GroupSignals, Signaller};
 use super::waiters::Waiters;
 use super::{ApplyEntry, ApplyError, ApplySettings, ApplyStatus, ForkBase, Stopped, scrub};
 use crate::keys::meta::Summary;
@@ -46,11 +47,18 @@ pub struct ApplyHandle {
 impl ApplyHandle {
     /// Opens the current store, or an empty one if there is none or it may be damaged. Then starts the actor and the
     /// scrub. Waits while the disk is full.
-    pub async fn start(host: &Host, group: GroupId, settings: ApplySettings) -> Result<ApplyHandle, ApplyError> {
+    pub async fn start(
+        host: &Host,
+        group: GroupId,
+        settings: ApplySettings,
+        signals: GroupSignals,
+    ) -> Result<ApplyHandle, ApplyError> {
         let mut stores = StoreSet::new(host, group, settings);
         let Loaded { machine, membership } = stores.open_current().await?;
         let (sender, inbox) = mpsc::channel(INBOX_MAX.get());
         let summary = machine.summary();
+        let mut signaller = Signaller::new(signals, group);
+        signaller.signal(summary);
         let (status_sender, status) = watch::channel(summary_status(summary, None));
         let waiters = Waiters::new(summary.applied.map(|applied| applied.index));
         let time_waiters = Waiters::new(Some(summary.log_time));
@@ -59,7 +67,6 @@ impl ApplyHandle {
             state,
             store,
             membership: membership.clone(),
-            listener: None,
             alarms: RaisedAlarms::default(),
         }));
         let handle = ApplyHandle {
@@ -82,6 +89,7 @@ impl ApplyHandle {
             machine: Some(machine),
             membership,
             published,
+            signaller,
             status: status_sender,
             waiters,
             time_waiters,
@@ -194,14 +202,6 @@ impl ApplyHandle {
         let _ = self.ask(|reply| Msg::Damaged { store, what, reply }).await;
     }
 
-    /// Calls `listener` with the current state, and with each later one before readers can see it. It must be quick, and
-    /// must not use this handle.
-    pub fn listen(&self, mut listener: impl FnMut(&Summary) + Send + 'static) {
-        let mut published = lock(&self.published);
-        listener(published.state.summary());
-        published.listener = Some(Box::new(listener));
-    }
-
     /// See `Fork::start`.
     pub(super) async fn fork_base(&self, group: GroupId, feeder: Feeder) -> Option<ForkBase> {
         self.ask(|reply| Msg::Fork { group, feeder, reply }).await.ok()?
@@ -299,6 +299,7 @@ struct Actor {
     /// The last membership that the machine has applied. It is published together with the state.
     membership: Option<(LogId, Bytes)>,
     published: Arc<Mutex<Published>>,
+    signaller: Signaller,
     status: watch::Sender<ApplyStatus>,
     waiters: Waiters<LogIndex>,
     time_waiters: Waiters<WallTime>,
@@ -568,9 +569,7 @@ impl Actor {
         let (state, store) = (machine.state(), machine.store().clone());
         let mut published = lock(&self.published);
         published.membership.clone_from(&self.membership);
-        if let Some(listener) = &mut published.listener {
-            listener(summary);
-        }
+        self.signaller.signal(summary);
         let before = std::mem::replace(&mut published.state, state);
         let store_before = published.store.replace(store);
         drop(published);

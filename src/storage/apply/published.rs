@@ -9,7 +9,6 @@ use confman_core::host::{KeyRange, StoreView};
 use super::checked::CheckedView;
 use super::open::OpenStore;
 use super::{ApplyError, SnapshotMetaParts};
-use crate::keys::meta::Summary;
 use crate::keys::{StateView, everything};
 
 /// See [`ApplyHandle::snapshot_view`](super::ApplyHandle::snapshot_view).
@@ -21,12 +20,8 @@ pub(super) struct Published {
     /// `None` if the store is closed. Then `state` contains only what is in memory.
     pub store: Option<Arc<OpenStore>>,
     pub membership: Option<(LogId, Bytes)>,
-    pub listener: Option<Listener>,
     pub alarms: RaisedAlarms,
 }
-
-/// See [`ApplyHandle::listen`](super::ApplyHandle::listen).
-type Listener = Box<dyn FnMut(&Summary) + Send>;
 
 pub(super) fn lock(published: &Mutex<Published>) -> MutexGuard<'_, Published> {
     published.lock().expect("nothing panics while it holds this lock")

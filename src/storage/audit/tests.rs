@@ -48,7 +48,7 @@ fn everything() -> Arc<Grants> {
 }
 
 async fn start(host: &FakeHost) -> (ApplyHandle, AuditHandle) {
-    let apply = ApplyHandle::start(&host.host, GROUP, ApplySettings::OF_TESTS).await.unwrap();
+    let apply = ApplyHandle::start(&host.host, GROUP, ApplySettings::OF_TESTS, Default::default()).await.unwrap();
     let audit = AuditHandle::start(&host.host, GROUP, apply.views());
     (apply, audit)
 }
@@ -197,7 +197,7 @@ async fn a_requested_verification_reports_a_valid_chain() {
 #[tokio::test(start_paused = true)]
 async fn a_requested_verification_reports_where_the_chain_is_broken() {
     let host = fake::host();
-    let apply = ApplyHandle::start(&host.host, GROUP, ApplySettings::OF_TESTS).await.unwrap();
+    let apply = ApplyHandle::start(&host.host, GROUP, ApplySettings::OF_TESTS, Default::default()).await.unwrap();
     let script: Vec<String> = (0..600).map(|n| format!("n/k{n}=v")).collect();
     apply_script(&apply, 0, &script.join(" ")).await;
     let all = apply.view().audit_after(None, 9999).unwrap();

@@ -91,7 +91,8 @@ fn replay_node(node: &Path) -> BTreeMap<GroupId, Replayed> {
         let host = offline_host(&data).expect("the data opens");
         let mut replayed = BTreeMap::new();
         for group in groups {
-            let expected = ApplyHandle::start(&release, group, APPLY).await.expect("the store opens").status();
+            let expected =
+                ApplyHandle::start(&release, group, APPLY, Default::default()).await.expect("the store opens").status();
             replayed.insert(group, replay_group(&host, &data, group, &expected).await);
         }
         replayed
@@ -108,7 +109,7 @@ async fn replay_group(host: &Host, data: &Path, group: GroupId, expected: &Apply
         }
     }
     let snapshots = Snapshots::open(host, group).await.expect("the snapshots open");
-    let apply = ApplyHandle::start(host, group, APPLY).await.expect("an empty store");
+    let apply = ApplyHandle::start(host, group, APPLY, Default::default()).await.expect("an empty store");
     assert_eq!(apply.status().applied, None);
     let storage = GroupStorage { wal, apply, snapshots };
 

@@ -102,7 +102,7 @@ impl Node {
         let service = Arc::new(Service { world: world.clone(), executed: Mutex::default() });
         let secret = secret.map(|text| Secret(text.to_owned()));
         let host = world.host(Some(&address(node)));
-        let handle = PeerHandle::start(&host, identity, secret, guard.clone(), service.clone());
+        let handle = PeerHandle::start(&host, identity, secret, guard.clone(), service.clone(), Default::default());
         Node { world: world.clone(), handle, guard, service }
     }
 

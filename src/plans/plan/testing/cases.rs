@@ -99,7 +99,7 @@ fn a_key_within_an_inherited_object_takes_the_type_of_its_member() {
 }
 
 #[test]
-fn a_type_can_change_for_an_descendant_alone() {
+fn a_type_can_change_for_a_descendant_alone() {
     let mut model = Model::default();
     model.inherit("child", &["first", "second"]).put("second:n", "5");
     let warnings = model.plan(import("first", "n: five", &[])).notes.warnings;

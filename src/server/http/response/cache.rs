@@ -40,7 +40,6 @@ pub(crate) struct Cache {
     host: Host,
     /// All requests share a cache, so it has locks. No work is done under them.
     slots: Mutex<Slots>,
-    /// The lock covers only the exchange of the pointer.
     recompressed: Mutex<Spent>,
 }
 
@@ -70,6 +69,7 @@ pub(crate) struct Encoded {
     pub bytes: Bytes,
     /// The length of the part that is the same in all responses.
     shared: usize,
+    /// The lock covers only the exchange of the pointer.
     compressed: Mutex<Option<Arc<Compressed>>>,
 }
 

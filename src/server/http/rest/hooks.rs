@@ -161,7 +161,10 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let mut hook = Hook {
         url: HookUrl(url),
         filter: EventFilter { namespace: namespace.clone(), actions: actions.into_iter().collect() },
-        format: if format == wire::HookFormat::Slack { HookFormat::Slack } else { HookFormat::Json },
+        format: match format {
+            wire::HookFormat::Json => HookFormat::Json,
+            wire::HookFormat::Slack => HookFormat::Slack,
+        },
         has_values: values,
         secret,
         nonce: u128::from_be_bytes(*state.random_secret().first_chunk().expect("it has 32 bytes")),
@@ -282,7 +285,10 @@ fn of_wire(state: &HttpState, keys: &Keys, record: Record) -> wire::Hook {
         url,
         namespace: hook.filter.namespace.map(|namespace| namespace.to_string()),
         actions: hook.filter.actions.into_iter().collect(),
-        format: if hook.format == HookFormat::Slack { wire::HookFormat::Slack } else { wire::HookFormat::Json },
+        format: match hook.format {
+            HookFormat::Json => wire::HookFormat::Json,
+            HookFormat::Slack => wire::HookFormat::Slack,
+        },
         values: hook.has_values,
         secret: None,
         lag: None,

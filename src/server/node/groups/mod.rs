@@ -30,7 +30,7 @@ use confman_core::host::{Host, Traces};
 use confman_core::model::{Applied, GroupOp, Op, Outcome, Write};
 use confman_service::features::Services;
 use confman_service::replica::{LeaderRequest, OnFollower};
-use confman_storage::apply::ApplyHandle;
+use confman_storage::apply::{ApplyHandle, GroupSignals};
 use openraft::AsyncRuntime;
 use rand::RngExt;
 pub use record::ReplicaRecord;
@@ -52,6 +52,7 @@ pub(super) struct Context {
     pub services: Arc<Services>,
     /// The state of group 0.
     pub main: ApplyHandle,
+    pub signals: GroupSignals,
     pub peers: PeerHandle,
     pub replicas: Replicas,
     pub journal: super::Journal,

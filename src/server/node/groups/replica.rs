@@ -102,9 +102,9 @@ impl Keeper {
     }
 
     async fn open<R: AsyncRuntime>(&self) -> Result<(Scope, GroupStorage), StartError> {
-        let Context { host, config, .. } = &*self.context;
+        let Context { host, config, signals, .. } = &*self.context;
         let scope = Scope::new(host, config.node, self.group);
-        let storage = storage::open::<R>(&scope.host, self.group, &config.storage, None).await?;
+        let storage = storage::open::<R>(&scope.host, self.group, &config.storage, signals, None).await?;
         Ok((scope, storage))
     }
 

@@ -95,7 +95,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn an_idle_actor_publishes_again_on_request() {
         let host = fake::host().host;
-        let apply = ApplyHandle::start(&host, GroupId::MAIN, ApplySettings::OF_TESTS).await.unwrap();
+        let apply =
+            ApplyHandle::start(&host, GroupId::MAIN, ApplySettings::OF_TESTS, Default::default()).await.unwrap();
         let mut status = apply.subscribe();
         let mut publishes =
             async || host.until(host.clock.now().after(REPUBLISH_INTERVAL.get()), status.changed()).await.is_some();

@@ -125,7 +125,7 @@ fn txn(words: &str) -> Txn {
 }
 
 async fn start(host: &FakeHost) -> ApplyHandle {
-    ApplyHandle::start(&host.host, GROUP, ApplySettings::OF_TESTS).await.unwrap()
+    ApplyHandle::start(&host.host, GROUP, ApplySettings::OF_TESTS, Default::default()).await.unwrap()
 }
 
 /// Starts an actor and applies a log, in batches of `batch` entries.

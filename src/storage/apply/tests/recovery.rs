@@ -79,7 +79,7 @@ async fn a_store_of_a_newer_version_is_refused_and_kept() {
     let host = host.kill();
     let newer = meta::format_row(Level(Level::NEWEST.0 + 1), "7.8.9");
     tamper(&host, "state-0-1", meta::format_key(GROUP), Some(newer));
-    let error = ApplyHandle::start(&host.host, GROUP, ApplySettings::OF_TESTS).await.err().unwrap();
+    let error = ApplyHandle::start(&host.host, GROUP, ApplySettings::OF_TESTS, Default::default()).await.err().unwrap();
     assert!(error.to_string().contains("start confman 7.8.9 or later"), "{error}");
     assert_eq!(store_names(&host).await, ["state-0-1"]);
 }
@@ -103,9 +103,14 @@ async fn unused_stores_of_the_group_are_removed() {
 async fn after_an_unreadable_row_nothing_is_applied_and_the_next_start_rebuilds() {
     let host = fake::host();
     // Without memory, the actor reads each row that it replaces.
-    let apply = ApplyHandle::start(&host.host, GROUP, ApplySettings { memory_bytes_max: 0, ..ApplySettings::OF_TESTS })
-        .await
-        .unwrap();
+    let apply = ApplyHandle::start(
+        &host.host,
+        GROUP,
+        ApplySettings { memory_bytes_max: 0, ..ApplySettings::OF_TESTS },
+        Default::default(),
+    )
+    .await
+    .unwrap();
     apply_all(&apply, &log("a=1; b=1"), 1).await;
     let row = config::key(GROUP, &namespace("n"), &key("a"));
     tamper(&host, "state-0-1", row, Some(Bytes::from_static(b"\x01\x07")));

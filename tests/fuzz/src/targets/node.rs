@@ -268,7 +268,8 @@ impl FakeNode {
             unencrypted: Default::default(),
         };
         let api = ApiHandle::start(&host, &config, identity, backend, None);
-        let ServiceParts { services, reports, own_requests, .. } = Services::build(api, Default::default());
+        let ServiceParts { services, reports, own_requests, .. } =
+            Services::build(api, Default::default(), Default::default());
         host.spawn("reports", reports.run());
         host.spawn("own-requests", services.clone().serve_own(own_requests));
         FakeNode { outside, services, seen }

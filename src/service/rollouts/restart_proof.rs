@@ -12,13 +12,13 @@ use super::takeover::has_made_way;
 
 /// What a leader has seen of the restarts of one attempt. Its successor learns it again from the reports and records.
 #[derive(Default)]
-pub(super) struct Witness {
+pub(super) struct RestartProof {
     /// The canaries that have needed a restart.
     waiters: BTreeMap<Namespace, BTreeSet<InstanceId>>,
     is_found: bool,
 }
 
-impl Witness {
+impl RestartProof {
     pub fn observe(&mut self, cohorts: &Cohorts<'_>, examiner: &Examiner<'_>) {
         let has_waited = |examined: &&Examined<'_>| {
             has_made_way(&examined.record)

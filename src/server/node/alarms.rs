@@ -1,4 +1,4 @@
-//! What a node reports about its disks, its stores and its links.
+//! The checks that raise the alarms about the node's disks, stores and links.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
