@@ -18,10 +18,13 @@ limits! {
     WINDOWS: usize = 5;
     BAD_WINDOWS_MIN: usize = 3;
     /// A window stays open until it has this many requests, or is bad. So a quiet service shows its harm too (B7).
-    REQUESTS_MIN: u64 = 50;
+    pub(super) REQUESTS_MIN: u64 = 50;
     /// A bad window has this many failures, and exceeds the expected number by this many standard deviations. A sick
     /// host with few requests has neither (G6).
     FAILURES_MIN: u64 = 3;
+    /// The rate of the other instances holds for this many windows without their requests. They may be restarting during
+    /// an outage (G7), but one that is over must not excuse the canaries (B7).
+    BLIND_WINDOWS_MAX: u32 = 2;
 }
 
 const DEVIATIONS_MIN: f64 = 2.5;
@@ -42,10 +45,18 @@ pub(super) struct Windows {
     of_others: BTreeMap<InstanceId, Requests>,
     /// The last known rate of the other instances. A stage of 100 % has none of them.
     rate_of_others: Option<f64>,
-    /// The number of requests that this rate is from.
-    requests_of_others: u64,
+    /// The number of windows that have closed since that was measured.
+    rate_age: u32,
     /// The newest window is first.
     closed: VecDeque<Window>,
+}
+
+/// The requests of a namespace on published values.
+#[derive(Default)]
+pub(super) struct Usual {
+    pub requests: Requests,
+    /// An instance, and the share of its requests that fails only there.
+    pub sickest: Option<(InstanceId, f64)>,
 }
 
 #[derive(Default)]
@@ -88,21 +99,37 @@ pub(super) fn length(bake: Option<Duration>) -> Duration {
 
 /// The past of a canary. `None` if it has too few requests to show a sick host.
 pub(super) fn past(own: Requests, of_others: Requests) -> Option<PastFailures> {
-    // A short past may lie within an outage of all instances, and would then look like that of a sick host (B7).
-    let may_be_outage = own.total() < 2 * REQUESTS_MIN.get() && of_others.rate() > RECOVERY_MIN;
-    let rate = if may_be_outage { likely_max(own).min(of_others.rate()) } else { likely_max(own) };
-    let past = PastFailures { own: (rate * PER) as u16, of_others: (of_others.rate() * PER) as u16 };
+    let past = PastFailures { own: (likely_max(own) * PER) as u16, of_others: (of_others.rate() * PER) as u16 };
     (own.total() >= 10 || own.failed > 0).then_some(past)
 }
 
-/// The sum for some instances. The worst of three or more is left out, so that a sick one hides nothing (B7).
-pub(super) fn typical(instances: impl Iterator<Item = Requests>) -> Requests {
-    let all: Vec<_> = instances.filter(|requests| requests.total() > 0).collect();
-    let sum: Requests = all.iter().copied().sum();
-    let excess = |requests: &Requests| requests.failed as f64 - sum.rate() * requests.total() as f64;
-    match all.iter().max_by(|a, b| excess(a).total_cmp(&excess(b))) {
-        Some(worst) if all.len() >= 3 => sum.since(*worst),
-        _ => sum,
+/// A field of [`PastFailures`], from 0 to 1.
+pub(super) fn rate(recorded: u16) -> f64 {
+    f64::from(recorded) / PER
+}
+
+impl Usual {
+    /// The sum for some instances. Neither a host that was sick nor one that breaks now may hide harm (B7). So the first
+    /// one counts without its own failures, and the worst of three or more is left out.
+    pub fn typical<'a>(&self, instances: impl Iterator<Item = (&'a InstanceId, Requests)>) -> Requests {
+        let served = instances.filter(|(_, requests)| requests.total() > 0);
+        let all: Vec<_> = served.map(|(id, requests)| self.without_sickness(id, requests)).collect();
+        let sum: Requests = all.iter().copied().sum();
+        let excess = |requests: &Requests| requests.failed as f64 - sum.rate() * requests.total() as f64;
+        match all.iter().max_by(|a, b| excess(a).total_cmp(&excess(b))) {
+            Some(worst) if all.len() >= 3 => sum.since(*worst),
+            _ => sum,
+        }
+    }
+
+    pub fn is_exceeded_by(&self, requests: Requests) -> bool {
+        Sample { requests, expected: likely_max(self.requests) * requests.total() as f64 }.is_bad()
+    }
+
+    fn without_sickness(&self, id: &InstanceId, requests: Requests) -> Requests {
+        let Some((_, share)) = self.sickest.as_ref().filter(|(sickest, _)| sickest == id) else { return requests };
+        let own = ((share * requests.total() as f64) as u64).min(requests.failed);
+        Requests { ok: requests.ok + own, failed: requests.failed - own }
     }
 }
 
@@ -124,25 +151,38 @@ impl Windows {
         *self.of_others.entry(id.clone()).or_default() += requests;
     }
 
-    /// `usual` is the past of the other instances. It stands in for a canary that has none.
-    pub fn judge(&mut self, now: Monotonic, length: Duration, usual: Requests) -> Finding {
-        let others = typical(self.of_others.values().copied());
-        if others.total() >= 10 || others.failed > 0 {
+    /// Whether the open window has nothing in it yet.
+    pub fn is_new(&self) -> bool {
+        self.of_canaries.is_empty() && self.of_others.is_empty()
+    }
+
+    /// The requests of the canaries in the open window, and in the one before it.
+    pub fn recent_of_canaries(&self) -> Requests {
+        self.canaries() + self.closed.front().map_or(Requests::default(), |window| window.sample.requests)
+    }
+
+    pub fn judge(&mut self, now: Monotonic, length: Duration, usual: &Usual) -> Finding {
+        let others = self.others(usual);
+        // The rate of a few requests is so uncertain that it would excuse busy canaries (B7).
+        let are_enough = others.total() >= (self.canaries().total() / 2).clamp(1, 2 * REQUESTS_MIN.get());
+        if are_enough || usual.is_exceeded_by(others) {
             self.rate_of_others = Some(likely_max(others));
-            self.requests_of_others = others.total();
+            self.rate_age = 0;
         }
         let open = self.open_window(usual);
         let mut recent = open.sample;
         let is_long_enough = now.since(*self.opened_at.get_or_insert(now)) >= length;
-        if is_long_enough && (recent.requests.total() >= REQUESTS_MIN.get() || recent.is_bad()) {
-            // An outage that has ended for the canaries explains no later failures (B7).
-            self.rate_of_others = self.rate_of_others.map(|rate| rate.min(likely_max(recent.requests) + MARGIN_MIN));
-            // One failure among a few requests must not excuse the canaries for the rest of a stage of 100 % (B7).
-            if self.of_others.is_empty() && self.requests_of_others < REQUESTS_MIN.get() {
+        // While no canary serves, an outage of the others must not stay in the open window (B7).
+        let is_unused = self.of_canaries.is_empty();
+        if is_long_enough && (recent.requests.total() >= REQUESTS_MIN.get() || recent.is_bad() || is_unused) {
+            self.rate_age += 1;
+            if self.rate_age > BLIND_WINDOWS_MAX.get() {
                 self.rate_of_others = None;
             }
-            self.closed.push_front(open);
-            self.closed.truncate(WINDOWS.get());
+            if !is_unused {
+                self.closed.push_front(open);
+                self.closed.truncate(WINDOWS.get());
+            }
             self.opened_at = Some(now);
             self.of_canaries.clear();
             self.of_others.clear();
@@ -161,11 +201,20 @@ impl Windows {
         samples.find(|sample| sample.is_bad()).map_or(Finding::Normal, Finding::Suspect)
     }
 
-    fn open_window(&self, usual: Requests) -> Window {
+    fn canaries(&self) -> Requests {
+        self.of_canaries.values().map(|canary| canary.requests).sum()
+    }
+
+    /// The requests of the other instances in the open window.
+    pub fn others(&self, usual: &Usual) -> Requests {
+        usual.typical(self.of_others.iter().map(|(id, requests)| (id, *requests)))
+    }
+
+    fn open_window(&self, usual: &Usual) -> Window {
         let mut window = Window::default();
         let mut worst = Sample::default();
         for (id, canary) in &self.of_canaries {
-            let rate = self.expected_rate(canary.past, usual);
+            let rate = self.expected_rate(canary.past, usual.requests);
             let sample = Sample { requests: canary.requests, expected: rate * canary.requests.total() as f64 };
             window.sample = window.sample.plus(sample);
             if sample.excess() > worst.excess() {
@@ -180,12 +229,13 @@ impl Windows {
     }
 
     fn expected_rate(&self, past: Option<PastFailures>, usual: Requests) -> f64 {
-        let of_others = self.rate_of_others.unwrap_or_default();
-        let Some(past) = past else { return of_others.max(usual.rate()) };
-        let own = f64::from(past.own) / PER;
-        let rise = of_others - f64::from(past.of_others) / PER;
+        // A canary without a past has that of the other instances.
+        let past = past.or_else(|| self::past(usual, usual)).unwrap_or(PastFailures { own: 0, of_others: 0 });
+        let own = rate(past.own);
+        let Some(of_others) = self.rate_of_others else { return own };
+        let rise = of_others - rate(past.of_others);
         // An outage in the past of all instances explains nothing once the others have recovered (B7).
-        if rise < -RECOVERY_MIN && self.rate_of_others.is_some() && !self.of_others.is_empty() {
+        if rise < -RECOVERY_MIN {
             return (own + rise).max(of_others.min(own));
         }
         (own + rise.max(0.0)).min(1.0)

@@ -13,7 +13,7 @@ limits! {
     /// The weight of old requests in the past of a process halves at this interval, down to about this many requests.
     /// So a host that has run well for days, and is sick now, counts as sick (G6).
     PAST_HALF_LIFE: Duration = Duration::from_secs(120);
-    PAST_REQUESTS_MIN: u64 = 200;
+    pub(super) PAST_REQUESTS_MIN: u64 = 200;
 }
 
 /// Requests that an application has recorded. It is sent between nodes.

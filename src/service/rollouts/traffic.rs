@@ -10,6 +10,8 @@ use super::collected::Processes;
 use super::examiner::Examiner;
 use super::failure_rates::{self, Finding, Windows};
 use super::history::Requests;
+use super::pasts::{Pasts, Recent};
+use super::pick::PUNCTUAL_WITHIN;
 use super::report::Report;
 use super::store::KEPT_FOR;
 
@@ -18,6 +20,9 @@ use super::store::KEPT_FOR;
 pub(super) struct Traffic {
     counted: BTreeMap<InstanceId, BTreeMap<String, Counted>>,
     windows: Windows,
+    pasts: Pasts,
+    /// When a canary has last reported requests.
+    served_at: Option<Monotonic>,
 }
 
 /// The counters of a process at an earlier round.
@@ -31,25 +36,17 @@ impl Traffic {
     /// Counts a round, and records the past of new canaries. Also returns the number of new requests on the overlay.
     pub fn observe(&mut self, cohort: &mut Cohort<'_>, examiner: &Examiner<'_>, now: Monotonic) -> (Finding, u64) {
         let rollout = examiner.rollout();
-        // The past of an instance that has ended is from another time than that of a new canary.
-        // A stage of 100 % picks a new instance within seconds, so a short outage would remain the rate of the others
-        // (B7).
-        let is_for_all =
-            examiner.attempt.plan.stage(examiner.attempt.progress.stage).is_some_and(|stage| stage.percent == 100);
-        let stage_age = examiner.ago(examiner.attempt.progress.since);
-        let is_control = |processes: &Processes| !is_for_all || processes.started_ago() >= stage_age;
-        let running =
-            cohort.other_processes().filter(|processes| processes.running().next().is_some() && is_control(processes));
-        let mut usual = failure_rates::typical(running.map(Processes::past));
-        if usual.total() == 0 {
-            usual = failure_rates::typical(cohort.canaries.iter().map(|examined| examined.processes.past()));
-        }
+        let is_new_window = self.windows.is_new();
         for (key, processes) in &cohort.others {
             let requests = self.count(&key.id, processes, None, now);
-            if requests.total() > 0 && is_control(processes) {
+            if requests.total() > 0 {
                 self.windows.add_other(&key.id, requests);
             }
         }
+        let do_canaries_serve = self.served_at.is_some_and(|at| now.since(at) <= PUNCTUAL_WITHIN.get());
+        let of_canaries = if do_canaries_serve { self.windows.recent_of_canaries() } else { Requests::default() };
+        let recent = Recent { of_others: self.windows.others(&self.pasts.usual), of_canaries, is_new_window };
+        self.pasts.observe(cohort, &recent, now);
         let mut total = Requests::default();
         for examined in &mut cohort.canaries {
             let id = &examined.canary.key.id;
@@ -60,10 +57,11 @@ impl Traffic {
             let record = &mut examined.record;
             // The past is complete with the first report of the overlay. Only the node of that report has it.
             if examined.processes.reports().any(|report| report.rollout() == Some(rollout)) {
-                record.past = record.past.or_else(|| failure_rates::past(examined.processes.past(), usual));
+                record.past = record.past.or_else(|| self.pasts.of(id, examined.processes, now));
             }
             if requests.total() > 0 {
                 self.windows.add_canary(id, requests, record.past);
+                self.served_at = Some(now);
                 total += requests;
             }
         }
@@ -71,7 +69,7 @@ impl Traffic {
             processes.retain(|_, counted| now.since(counted.at) <= KEPT_FOR.get());
             !processes.is_empty()
         });
-        (self.windows.judge(now, failure_rates::length(examiner.attempt.bake()), usual), total.total())
+        (self.windows.judge(now, failure_rates::length(examiner.attempt.bake()), &self.pasts.usual), total.total())
     }
 
     /// Begins again, after the canaries that failed have got the published values.

@@ -4,7 +4,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use super::*;
-use crate::rollouts::failure_rates::{self, Finding, Windows};
+use crate::rollouts::failure_rates::{self, Finding, Usual, Windows};
 
 const HOSTS: usize = 20;
 const STAGES: u64 = 200;
@@ -29,7 +29,9 @@ fn aborts(seed: u64, canaries: usize, harm: f64) -> bool {
     let random = &mut StdRng::seed_from_u64(seed);
     let rates = [(); HOSTS].map(|()| if random.random_bool(0.05) { 0.25 } else { random.random_range(0.0001..0.01) });
     let pasts = rates.map(|rate| draw(random, 1200, rate));
-    let usual = failure_rates::typical(pasts[canaries % HOSTS..].iter().copied());
+    let ids: Vec<_> = (0..HOSTS).map(|host| instance(host).id).collect();
+    let requests = Usual::default().typical(ids.iter().zip(pasts).skip(canaries % HOSTS));
+    let usual = &Usual { requests, sickest: None };
     let mut windows = Windows::default();
     windows.judge(at(0), seconds(30), usual);
     for window in 1.. {
@@ -40,7 +42,7 @@ fn aborts(seed: u64, canaries: usize, harm: f64) -> bool {
                 windows.add_canary(
                     &instance(host).id,
                     draw(random, 300, rate + harm),
-                    failure_rates::past(pasts[host], usual),
+                    failure_rates::past(pasts[host], requests),
                 );
             } else {
                 windows.add_other(&instance(host).id, draw(random, 300, rate));
@@ -71,10 +73,11 @@ fn harm_is_found_and_noise_is_not() {
 /// Whether a canary is found harmful within 30 windows. `others` has the requests of another instance in the first one.
 fn is_harmful(past: Requests, others: Requests, mut requests: impl FnMut(u64) -> Requests) -> bool {
     let mut windows = Windows::default();
+    let usual = Usual { requests: USUAL, sickest: None };
     windows.add_other(&instance(1).id, others);
     (0..30).any(|window| {
         windows.add_canary(&instance(0).id, requests(window), failure_rates::past(past, USUAL));
-        matches!(windows.judge(at(10 * window), seconds(10), USUAL), Finding::Harmful { .. })
+        matches!(windows.judge(at(10 * window), seconds(10), &usual), Finding::Harmful { .. })
     })
 }
 
@@ -82,7 +85,7 @@ fn is_harmful(past: Requests, others: Requests, mut requests: impl FnMut(u64) ->
 fn early_failures_of_other_instances_excuse_no_later_harm() {
     let harm = Requests { ok: 75, failed: 25 };
     assert!(is_harmful(USUAL, Requests { ok: 4, failed: 1 }, |_| harm));
-    assert!(is_harmful(USUAL, Requests { ok: 50, failed: 50 }, |window| if window < 3 { USUAL } else { harm }));
+    assert!(is_harmful(USUAL, Requests { ok: 50, failed: 50 }, |_| harm));
 }
 
 #[test]
@@ -96,9 +99,15 @@ fn a_few_requests_show_harm_in_time_and_a_sick_host_none() {
 }
 
 #[test]
-fn a_short_past_in_an_outage_makes_no_host_sick() {
-    let past = failure_rates::past(Requests { ok: 10, failed: 10 }, Requests { ok: 850, failed: 150 }).unwrap();
-    assert_eq!(past.own, past.of_others);
+fn a_few_requests_of_jobs_excuse_no_busy_canary() {
+    let mut windows = Windows::default();
+    let usual = Usual { requests: USUAL, sickest: None };
+    let is_harmful = (0..5).any(|window| {
+        windows.add_other(&instance(1).id, Requests { ok: 9, failed: 1 });
+        windows.add_canary(&instance(0).id, Requests { ok: 750, failed: 250 }, failure_rates::past(USUAL, USUAL));
+        matches!(windows.judge(at(10 * window), seconds(10), &usual), Finding::Harmful { .. })
+    });
+    assert!(is_harmful);
 }
 
 #[test]

@@ -6,6 +6,7 @@ mod fleets;
 mod losses;
 mod objection;
 mod offer;
+mod pasts;
 mod pick;
 mod reports;
 mod stage;
