@@ -12,6 +12,7 @@ use confman_core::base::limits::limits;
 use confman_core::model::{InstanceId, PastFailures};
 
 use super::history::Requests;
+use super::outage::Outage;
 
 limits! {
     /// The canaries are judged by this many windows. Three bad ones show harm (B7). A shorter burst is ignored.
@@ -47,6 +48,7 @@ pub(super) struct Windows {
     rate_of_others: Option<f64>,
     /// The number of windows that have closed since that was measured.
     rate_age: u32,
+    outage: Outage,
     /// The newest window is first.
     closed: VecDeque<Window>,
 }
@@ -97,10 +99,16 @@ pub(super) fn length(bake: Option<Duration>) -> Duration {
     bake.map_or(Duration::from_secs(15), |bake| (bake / 10).clamp(Duration::from_secs(10), Duration::from_secs(30)))
 }
 
-/// The past of a canary. `None` if it has too few requests to show a sick host.
+/// The past of a canary. `None` if it has few requests, and they show no sick host. Their rate is so uncertain that it
+/// would excuse harm (B7).
 pub(super) fn past(own: Requests, of_others: Requests) -> Option<PastFailures> {
     let past = PastFailures { own: (likely_max(own) * PER) as u16, of_others: (of_others.rate() * PER) as u16 };
-    (own.total() >= 10 || own.failed > 0).then_some(past)
+    (own.total() >= REQUESTS_MIN.get() || exceeds(own, of_others)).then_some(past)
+}
+
+/// Whether clearly more of the requests have failed than of the usual ones.
+pub(super) fn exceeds(requests: Requests, usual: Requests) -> bool {
+    Sample { requests, expected: likely_max(usual) * requests.total() as f64 }.is_bad()
 }
 
 /// A field of [`PastFailures`], from 0 to 1.
@@ -122,10 +130,6 @@ impl Usual {
         }
     }
 
-    pub fn is_exceeded_by(&self, requests: Requests) -> bool {
-        Sample { requests, expected: likely_max(self.requests) * requests.total() as f64 }.is_bad()
-    }
-
     fn without_sickness(&self, id: &InstanceId, requests: Requests) -> Requests {
         let Some((_, share)) = self.sickest.as_ref().filter(|(sickest, _)| sickest == id) else { return requests };
         let own = ((share * requests.total() as f64) as u64).min(requests.failed);
@@ -134,7 +138,7 @@ impl Usual {
 }
 
 /// The rate plus one standard deviation: the upper end of Wilson's score interval.
-fn likely_max(requests: Requests) -> f64 {
+pub(super) fn likely_max(requests: Requests) -> f64 {
     let failed = requests.failed as f64;
     let spread = (failed * (1.0 - requests.rate()) + 0.25).sqrt();
     (failed + 0.5 + spread) / (requests.total() as f64 + 1.0)
@@ -149,6 +153,7 @@ impl Windows {
 
     pub fn add_other(&mut self, id: &InstanceId, requests: Requests) {
         *self.of_others.entry(id.clone()).or_default() += requests;
+        self.outage.add(id, requests);
     }
 
     /// Whether the open window has nothing in it yet.
@@ -162,10 +167,11 @@ impl Windows {
     }
 
     pub fn judge(&mut self, now: Monotonic, length: Duration, usual: &Usual) -> Finding {
+        self.outage.observe(usual, now);
         let others = self.others(usual);
         // The rate of a few requests is so uncertain that it would excuse busy canaries (B7).
         let are_enough = others.total() >= (self.canaries().total() / 2).clamp(1, 2 * REQUESTS_MIN.get());
-        if are_enough || usual.is_exceeded_by(others) {
+        if are_enough || exceeds(others, usual.requests) {
             self.rate_of_others = Some(likely_max(others));
             self.rate_age = 0;
         }
@@ -175,9 +181,12 @@ impl Windows {
         // While no canary serves, an outage of the others must not stay in the open window (B7).
         let is_unused = self.of_canaries.is_empty();
         if is_long_enough && (recent.requests.total() >= REQUESTS_MIN.get() || recent.is_bad() || is_unused) {
+            if self.rate_age > 0 {
+                self.outage.end_if_recovered(recent.requests);
+            }
             self.rate_age += 1;
             if self.rate_age > BLIND_WINDOWS_MAX.get() {
-                self.rate_of_others = None;
+                self.rate_of_others = self.outage.rate();
             }
             if !is_unused {
                 self.closed.push_front(open);
@@ -230,10 +239,12 @@ impl Windows {
 
     fn expected_rate(&self, past: Option<PastFailures>, usual: Requests) -> f64 {
         // A canary without a past has that of the other instances.
-        let past = past.or_else(|| self::past(usual, usual)).unwrap_or(PastFailures { own: 0, of_others: 0 });
-        let own = rate(past.own);
+        let (own, before) = match past.or_else(|| self::past(usual, usual)) {
+            Some(past) => (rate(past.own), rate(past.of_others)),
+            None => (usual.rate(), usual.rate()),
+        };
         let Some(of_others) = self.rate_of_others else { return own };
-        let rise = of_others - rate(past.of_others);
+        let rise = of_others - before;
         // An outage in the past of all instances explains nothing once the others have recovered (B7).
         if rise < -RECOVERY_MIN {
             return (own + rise).max(of_others.min(own));

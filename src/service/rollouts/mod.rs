@@ -80,7 +80,7 @@
 //! | `examiner` | what one canary proves |
 //! | `cohort` | the canaries of a namespace, beside its other instances |
 //! | `traffic`, `failure_rates` | count their requests, and judge the failures |
-//! | `pasts` | how many requests they usually fail |
+//! | `pasts`, `outage` | how many requests they usually fail, and whether all instances fail more |
 //! | `tally` | counts the canaries, and words the notice of an abort |
 //! | `timing` | the waits and the deadline of a stage |
 //! | `stage` | whether a stage waits, passes or fails |
@@ -120,6 +120,7 @@ mod losses;
 mod memo;
 mod objection;
 mod offer;
+mod outage;
 mod pages;
 mod pasts;
 mod pick;

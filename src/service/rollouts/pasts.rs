@@ -12,6 +12,7 @@ use super::cohort::Cohort;
 use super::collected::Processes;
 use super::failure_rates::{self, REQUESTS_MIN, Usual};
 use super::history::{PAST_REQUESTS_MIN, Requests};
+use super::refill::JOB_MAX;
 use super::store::KEPT_FOR;
 
 #[derive(Default)]
@@ -43,7 +44,7 @@ impl Pasts {
     pub fn observe(&mut self, cohort: &Cohort<'_>, recent: &Recent, now: Monotonic) {
         // A new leader may hear of a sick host late, and must not take that for an outage (B7).
         let observed_for = now.since(*self.began_at.get_or_insert(now));
-        let is_missing = |(id, processes): &(&InstanceId, &Processes)| {
+        let is_missing = |(id, processes): &Instance<'_>| {
             !self.copies.contains_key(id) && processes.past().total() > 0 && processes.started_ago() > observed_for
         };
         let missing: Vec<_> = others(cohort).chain(canaries(cohort)).filter(is_missing).collect();
@@ -57,10 +58,10 @@ impl Pasts {
         let new_canaries = new_canaries.map(|examined| (&examined.canary.key.id, examined.processes));
         // An outage soon shows in the pasts of young instances. Those of old ones are too long for that.
         let pasts = self.typical(running().chain(new_canaries));
-        let do_others_fail = self.usual.is_exceeded_by(pasts) || self.usual.is_exceeded_by(recent.of_others);
+        let is_raised = |requests| failure_rates::exceeds(requests, self.usual.requests);
+        let do_others_fail = is_raised(pasts) || is_raised(recent.of_others);
         // An outage hits the canaries too. If they are well, a new instance is sick (G6).
-        let are_canaries_well =
-            recent.of_canaries.total() >= REQUESTS_MIN.get() && !self.usual.is_exceeded_by(recent.of_canaries);
+        let are_canaries_well = recent.of_canaries.total() >= REQUESTS_MIN.get() && !is_raised(recent.of_canaries);
         if do_others_fail && !are_canaries_well {
             self.outage_at = Some(now);
         }
@@ -70,7 +71,9 @@ impl Pasts {
         }
 
         self.copies.retain(|_, past| now.since(past.at) <= KEPT_FOR.get());
-        self.copy(others(cohort).chain(canaries(cohort)), cohort, now);
+        // An outage is noticed some seconds late, and those can be most of the past of a new instance (B7).
+        let is_old = |(_, processes): &Instance<'_>| processes.started_ago() >= observed_for.min(JOB_MAX.get());
+        self.copy(others(cohort).chain(canaries(cohort)).filter(is_old), cohort, now);
         let of_others = self.typical(running());
         let requests = if of_others.total() > 0 { of_others } else { self.typical(canaries(cohort)) };
         // After a deployment, the first few requests may be from an outage that they are too few to show (B7).
@@ -79,7 +82,7 @@ impl Pasts {
         }
     }
 
-    /// The past of a new canary. One that has run only during an outage gets that of the other instances.
+    /// The past of a new canary. After an outage, a young one gets that of the other instances.
     pub fn of(&self, id: &InstanceId, processes: &Processes, now: Monotonic) -> Option<PastFailures> {
         let has_had_outage = self.outage_at.is_some_and(|at| now.since(at) <= processes.started_ago());
         let before_outage = || self.copies.get(id).map_or(self.usual.requests, |past| past.requests);

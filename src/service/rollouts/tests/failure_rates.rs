@@ -111,8 +111,26 @@ fn a_few_requests_of_jobs_excuse_no_busy_canary() {
 }
 
 #[test]
-fn a_canary_has_a_past_after_ten_requests_or_one_failure() {
-    for (ok, failed, expected) in [(9, 0, false), (10, 0, true), (0, 1, true)] {
+fn a_canary_has_a_past_after_fifty_requests_or_clearly_more_failures() {
+    for (ok, failed, expected) in [(49, 0, false), (50, 0, true), (13, 2, false), (7, 3, true)] {
         assert_eq!(failure_rates::past(Requests { ok, failed }, USUAL).is_some(), expected, "{ok} ok, {failed} failed");
+    }
+}
+
+#[test]
+fn a_long_outage_explains_failures_without_other_instances_until_it_ends() {
+    let outage = Requests { ok: 50, failed: 50 };
+    let usual = Usual { requests: USUAL, sickest: None };
+    for (later, expected) in [(outage, false), (Requests { ok: 75, failed: 25 }, true)] {
+        let mut windows = Windows::default();
+        let is_harmful = (0..30).any(|window| {
+            if window < 5 {
+                windows.add_other(&instance(1).id, outage);
+            }
+            let requests = if window < 10 { outage } else { later };
+            windows.add_canary(&instance(0).id, requests, failure_rates::past(USUAL, USUAL));
+            matches!(windows.judge(at(10 * window), seconds(10), &usual), Finding::Harmful { .. })
+        });
+        assert_eq!(is_harmful, expected);
     }
 }
