@@ -13,6 +13,8 @@ use confman_core::model::{InstanceId, PastFailures};
 
 use super::history::Requests;
 use super::outage::Outage;
+use super::sample::{Sample, exceeds, likely_max};
+use super::usual::Usual;
 
 limits! {
     /// The canaries are judged by this many windows. Three bad ones show harm (B7). A shorter burst is ignored.
@@ -20,19 +22,11 @@ limits! {
     BAD_WINDOWS_MIN: usize = 3;
     /// A window stays open until it has this many requests, or is bad. So a quiet service shows its harm too (B7).
     pub(super) REQUESTS_MIN: u64 = 50;
-    /// A bad window has this many failures, and exceeds the expected number by this many standard deviations. A sick
-    /// host with few requests has neither (G6).
-    FAILURES_MIN: u64 = 3;
     /// The rate of the other instances holds for this many windows without their requests. They may be restarting during
     /// an outage (G7), but one that is over must not excuse the canaries (B7).
     BLIND_WINDOWS_MAX: u32 = 2;
 }
 
-const DEVIATIONS_MIN: f64 = 2.5;
-/// Its rate also exceeds twice the expected one by the first margin, or the expected one by the second. A
-/// busy host varies by more than chance (G6), and twice the rate of a sick one would hide harm (B7).
-const MARGIN_MIN: f64 = 0.01;
-const MARGIN_MAX: f64 = 0.12;
 /// A smaller fall among the other instances may be the end of a burst on one of them.
 const RECOVERY_MIN: f64 = 0.1;
 /// The unit of [`PastFailures`].
@@ -47,31 +41,16 @@ pub(super) struct Windows {
     /// The last known rate of the other instances. A stage of 100 % has none of them.
     rate_of_others: Option<f64>,
     /// The number of windows that have closed since that was measured.
-    rate_age: u32,
+    blind_windows: u32,
     outage: Outage,
     /// The newest window is first.
     closed: VecDeque<Window>,
-}
-
-/// The requests of a namespace on published values.
-#[derive(Default)]
-pub(super) struct Usual {
-    pub requests: Requests,
-    /// An instance, and the share of its requests that fails only there.
-    pub sickest: Option<(InstanceId, f64)>,
 }
 
 #[derive(Default)]
 struct CanaryRequests {
     requests: Requests,
     past: Option<PastFailures>,
-}
-
-/// Requests of canaries, and the number of failures that they would have had on published values.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Sample {
-    pub requests: Requests,
-    pub expected: f64,
 }
 
 #[derive(Default)]
@@ -106,42 +85,9 @@ pub(super) fn past(own: Requests, of_others: Requests) -> Option<PastFailures> {
     (own.total() >= REQUESTS_MIN.get() || exceeds(own, of_others)).then_some(past)
 }
 
-/// Whether clearly more of the requests have failed than of the usual ones.
-pub(super) fn exceeds(requests: Requests, usual: Requests) -> bool {
-    Sample { requests, expected: likely_max(usual) * requests.total() as f64 }.is_bad()
-}
-
 /// A field of [`PastFailures`], from 0 to 1.
 pub(super) fn rate(recorded: u16) -> f64 {
     f64::from(recorded) / PER
-}
-
-impl Usual {
-    /// The sum for some instances. Neither a host that was sick nor one that breaks now may hide harm (B7). So the first
-    /// one counts without its own failures, and the worst of three or more is left out.
-    pub fn typical<'a>(&self, instances: impl Iterator<Item = (&'a InstanceId, Requests)>) -> Requests {
-        let served = instances.filter(|(_, requests)| requests.total() > 0);
-        let all: Vec<_> = served.map(|(id, requests)| self.without_sickness(id, requests)).collect();
-        let sum: Requests = all.iter().copied().sum();
-        let excess = |requests: &Requests| requests.failed as f64 - sum.rate() * requests.total() as f64;
-        match all.iter().max_by(|a, b| excess(a).total_cmp(&excess(b))) {
-            Some(worst) if all.len() >= 3 => sum.since(*worst),
-            _ => sum,
-        }
-    }
-
-    fn without_sickness(&self, id: &InstanceId, requests: Requests) -> Requests {
-        let Some((_, share)) = self.sickest.as_ref().filter(|(sickest, _)| sickest == id) else { return requests };
-        let own = ((share * requests.total() as f64) as u64).min(requests.failed);
-        Requests { ok: requests.ok + own, failed: requests.failed - own }
-    }
-}
-
-/// The rate plus one standard deviation: the upper end of Wilson's score interval.
-pub(super) fn likely_max(requests: Requests) -> f64 {
-    let failed = requests.failed as f64;
-    let spread = (failed * (1.0 - requests.rate()) + 0.25).sqrt();
-    (failed + 0.5 + spread) / (requests.total() as f64 + 1.0)
 }
 
 impl Windows {
@@ -171,23 +117,15 @@ impl Windows {
         let others = self.others(usual);
         // The rate of a few requests is so uncertain that it would excuse busy canaries (B7).
         let are_enough = others.total() >= (self.canaries().total() / 2).clamp(1, 2 * REQUESTS_MIN.get());
-        if are_enough || exceeds(others, usual.requests) {
-            self.rate_of_others = Some(likely_max(others));
-            self.rate_age = 0;
-        }
-        let open = self.open_window(usual);
+        // It is kept only when the window closes. Until then, the canaries may get more requests.
+        let measured = (are_enough || exceeds(others, usual.requests)).then(|| likely_max(others));
+        let open = self.open_window(usual, measured.or(self.rate_of_others));
         let mut recent = open.sample;
         let is_long_enough = now.since(*self.opened_at.get_or_insert(now)) >= length;
         // While no canary serves, an outage of the others must not stay in the open window (B7).
         let is_unused = self.of_canaries.is_empty();
         if is_long_enough && (recent.requests.total() >= REQUESTS_MIN.get() || recent.is_bad() || is_unused) {
-            if self.rate_age > 0 {
-                self.outage.end_if_recovered(recent.requests);
-            }
-            self.rate_age += 1;
-            if self.rate_age > BLIND_WINDOWS_MAX.get() {
-                self.rate_of_others = self.outage.rate();
-            }
+            self.keep_rate_of_others(measured, recent.requests);
             if !is_unused {
                 self.closed.push_front(open);
                 self.closed.truncate(WINDOWS.get());
@@ -210,6 +148,19 @@ impl Windows {
         samples.find(|sample| sample.is_bad()).map_or(Finding::Normal, Finding::Suspect)
     }
 
+    fn keep_rate_of_others(&mut self, measured: Option<f64>, of_canaries: Requests) {
+        if measured.is_some() {
+            self.rate_of_others = measured;
+            self.blind_windows = 0;
+            return;
+        }
+        self.outage.end_if_recovered(of_canaries);
+        self.blind_windows += 1;
+        if self.blind_windows >= BLIND_WINDOWS_MAX.get() {
+            self.rate_of_others = self.outage.rate();
+        }
+    }
+
     fn canaries(&self) -> Requests {
         self.of_canaries.values().map(|canary| canary.requests).sum()
     }
@@ -219,11 +170,11 @@ impl Windows {
         usual.typical(self.of_others.iter().map(|(id, requests)| (id, *requests)))
     }
 
-    fn open_window(&self, usual: &Usual) -> Window {
+    fn open_window(&self, usual: &Usual, rate_of_others: Option<f64>) -> Window {
         let mut window = Window::default();
         let mut worst = Sample::default();
         for (id, canary) in &self.of_canaries {
-            let rate = self.expected_rate(canary.past, usual.requests);
+            let rate = expected_rate(canary.past, usual.requests, rate_of_others);
             let sample = Sample { requests: canary.requests, expected: rate * canary.requests.total() as f64 };
             window.sample = window.sample.plus(sample);
             if sample.excess() > worst.excess() {
@@ -236,45 +187,20 @@ impl Windows {
         window.is_broad = self.of_canaries.len() == 1 || window.sample.minus(worst).is_bad();
         window
     }
-
-    fn expected_rate(&self, past: Option<PastFailures>, usual: Requests) -> f64 {
-        // A canary without a past has that of the other instances.
-        let (own, before) = match past.or_else(|| self::past(usual, usual)) {
-            Some(past) => (rate(past.own), rate(past.of_others)),
-            None => (usual.rate(), usual.rate()),
-        };
-        let Some(of_others) = self.rate_of_others else { return own };
-        let rise = of_others - before;
-        // An outage in the past of all instances explains nothing once the others have recovered (B7).
-        if rise < -RECOVERY_MIN {
-            return (own + rise).max(of_others.min(own));
-        }
-        (own + rise.max(0.0)).min(1.0)
-    }
 }
 
-impl Sample {
-    pub fn expected_rate(self) -> f64 {
-        self.expected / self.requests.total().max(1) as f64
+/// The share of requests that a canary would fail on published values.
+fn expected_rate(past: Option<PastFailures>, usual: Requests, rate_of_others: Option<f64>) -> f64 {
+    // A canary without a past has that of the other instances.
+    let (own, before) = match past.or_else(|| self::past(usual, usual)) {
+        Some(past) => (rate(past.own), rate(past.of_others)),
+        None => (usual.rate(), usual.rate()),
+    };
+    let Some(of_others) = rate_of_others else { return own };
+    let rise = of_others - before;
+    // An outage in the past of all instances explains nothing once the others have recovered (B7).
+    if rise < -RECOVERY_MIN {
+        return (own + rise).max(of_others.min(own));
     }
-
-    fn is_bad(self) -> bool {
-        let expected = self.expected_rate();
-        let deviation = (self.expected * (1.0 - expected)).max(0.0).sqrt();
-        self.requests.failed >= FAILURES_MIN.get()
-            && self.requests.rate() > expected + (expected + MARGIN_MIN).min(MARGIN_MAX)
-            && self.excess() > DEVIATIONS_MIN * deviation
-    }
-
-    fn excess(self) -> f64 {
-        self.requests.failed as f64 - self.expected
-    }
-
-    fn plus(self, other: Sample) -> Sample {
-        Sample { requests: self.requests + other.requests, expected: self.expected + other.expected }
-    }
-
-    fn minus(self, part: Sample) -> Sample {
-        Sample { requests: self.requests.since(part.requests), expected: self.expected - part.expected }
-    }
+    (own + rise.max(0.0)).min(1.0)
 }

@@ -8,12 +8,16 @@ use confman_core::base::limits::limits;
 use serde::{Deserialize, Serialize};
 
 use super::report::Report;
+use super::sample::exceeds;
 
 limits! {
     /// The weight of old requests in the past of a process halves at this interval, down to about this many requests.
     /// So a host that has run well for days, and is sick now, counts as sick (G6).
     PAST_HALF_LIFE: Duration = Duration::from_secs(120);
     pub(super) PAST_REQUESTS_MIN: u64 = 200;
+    /// A process has recovered if it has failed clearly less for this long. Bursts with longer pauses fill fewer than
+    /// three of five windows, so they need no past (G6).
+    RECOVERY_TIME: Duration = Duration::from_secs(60);
 }
 
 /// Requests that an application has recorded. It is sent between nodes.
@@ -34,6 +38,9 @@ pub struct History {
     pub past: Requests,
     /// Its requests on the overlay of `given`.
     pub on_overlay: Requests,
+    /// The end of `past`, since the last look for a recovery. Only the node of the report needs it.
+    #[serde(skip)]
+    pub latest: Requests,
 }
 
 impl History {
@@ -52,7 +59,10 @@ impl History {
     pub(super) fn extend(old: &Report, new: &Report, elapsed: Duration) -> History {
         let mut history = old.history;
         history.lifetime = new.lifetime().max(old.lifetime().saturating_add(elapsed));
-        let half_lives = |lifetime: Duration| lifetime.as_secs() / PAST_HALF_LIFE.get().as_secs();
+        let lifetime = history.lifetime;
+        let is_due = |interval: Duration| {
+            lifetime.as_secs() / interval.as_secs() > old.lifetime().as_secs() / interval.as_secs()
+        };
         // A process reports new values at once, so it has served these requests with those of its previous report.
         let served = match old.needs_restart() {
             true => Requests::default(),
@@ -63,10 +73,14 @@ impl History {
             history.give(rollout);
         }
         if served_with.is_none() {
-            if half_lives(history.lifetime) > half_lives(old.lifetime()) {
+            if is_due(PAST_HALF_LIFE.get()) {
                 history.forget_half();
             }
             history.past += served;
+            history.latest += served;
+            if is_due(RECOVERY_TIME.get()) {
+                history.forget_outage();
+            }
         } else if served_with == history.given {
             history.on_overlay += served;
         }
@@ -95,6 +109,17 @@ impl History {
             history.on_overlay = older.history.on_overlay;
         }
         history
+    }
+
+    /// An outage that is over would excuse a bad value, if there are no other instances to compare with (B7).
+    fn forget_outage(&mut self) {
+        if self.latest.total() < PAST_REQUESTS_MIN.get() {
+            return;
+        }
+        if exceeds(self.past, self.latest) {
+            self.past = self.latest;
+        }
+        self.latest = Requests::default();
     }
 
     /// Returns whether the past had enough requests for that.

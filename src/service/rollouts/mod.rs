@@ -80,7 +80,9 @@
 //! | `examiner` | what one canary proves |
 //! | `cohort` | the canaries of a namespace, beside its other instances |
 //! | `traffic`, `failure_rates` | count their requests, and judge the failures |
-//! | `pasts`, `outage` | how many requests they usually fail, and whether all instances fail more |
+//! | `pasts`, `usual` | how many requests one instance usually fails, and all together |
+//! | `outage` | whether all instances have failed more for a while |
+//! | `sample` | whether failures are more than chance explains |
 //! | `tally` | counts the canaries, and words the notice of an abort |
 //! | `timing` | the waits and the deadline of a stage |
 //! | `stage` | whether a stage waits, passes or fails |
@@ -132,6 +134,7 @@ mod report_actor;
 pub(super) mod requests;
 mod restart_proof;
 mod restarts;
+mod sample;
 mod serve;
 mod stage;
 mod status;
@@ -144,6 +147,7 @@ mod tests;
 mod timing;
 mod traffic;
 mod turnover;
+mod usual;
 mod waits;
 mod wave;
 

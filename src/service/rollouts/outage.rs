@@ -9,8 +9,9 @@ use confman_core::base::Monotonic;
 use confman_core::base::limits::limits;
 use confman_core::model::InstanceId;
 
-use super::failure_rates::{Usual, exceeds, likely_max};
 use super::history::Requests;
+use super::sample::{exceeds, likely_max};
+use super::usual::Usual;
 
 limits! {
     /// Each instance reports once in a batch. A batch is longer if it has too few requests.

@@ -10,10 +10,12 @@ use confman_core::model::{InstanceId, PastFailures};
 
 use super::cohort::Cohort;
 use super::collected::Processes;
-use super::failure_rates::{self, REQUESTS_MIN, Usual};
+use super::failure_rates::{self, REQUESTS_MIN};
 use super::history::{PAST_REQUESTS_MIN, Requests};
 use super::refill::JOB_MAX;
+use super::sample::exceeds;
 use super::store::KEPT_FOR;
+use super::usual::Usual;
 
 #[derive(Default)]
 pub(super) struct Pasts {
@@ -58,7 +60,7 @@ impl Pasts {
         let new_canaries = new_canaries.map(|examined| (&examined.canary.key.id, examined.processes));
         // An outage soon shows in the pasts of young instances. Those of old ones are too long for that.
         let pasts = self.typical(running().chain(new_canaries));
-        let is_raised = |requests| failure_rates::exceeds(requests, self.usual.requests);
+        let is_raised = |requests| exceeds(requests, self.usual.requests);
         let do_others_fail = is_raised(pasts) || is_raised(recent.of_others);
         // An outage hits the canaries too. If they are well, a new instance is sick (G6).
         let are_canaries_well = recent.of_canaries.total() >= REQUESTS_MIN.get() && !is_raised(recent.of_canaries);

@@ -9,8 +9,8 @@ use confman_core::model::Fate;
 use super::canaries::RolloutView;
 use super::cohort::{Cohort, Cohorts};
 use super::examiner::CanaryHealth;
-use super::failure_rates::Sample;
 use super::report::InstanceKey;
+use super::sample::Sample;
 
 #[derive(Default)]
 pub(super) struct Tally {

@@ -4,7 +4,8 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use super::*;
-use crate::rollouts::failure_rates::{self, Finding, Usual, Windows};
+use crate::rollouts::failure_rates::{self, Finding, Windows};
+use crate::rollouts::usual::Usual;
 
 const HOSTS: usize = 20;
 const STAGES: u64 = 200;
@@ -84,8 +85,11 @@ fn is_harmful(past: Requests, others: Requests, mut requests: impl FnMut(u64) ->
 #[test]
 fn early_failures_of_other_instances_excuse_no_later_harm() {
     let harm = Requests { ok: 75, failed: 25 };
-    assert!(is_harmful(USUAL, Requests { ok: 4, failed: 1 }, |_| harm));
-    assert!(is_harmful(USUAL, Requests { ok: 50, failed: 50 }, |_| harm));
+    for good_windows in [0, 3] {
+        let requests = |window| if window < good_windows { USUAL } else { harm };
+        assert!(is_harmful(USUAL, Requests { ok: 4, failed: 1 }, requests));
+        assert!(is_harmful(USUAL, Requests { ok: 50, failed: 50 }, requests));
+    }
 }
 
 #[test]
@@ -106,6 +110,19 @@ fn a_few_requests_of_jobs_excuse_no_busy_canary() {
         windows.add_other(&instance(1).id, Requests { ok: 9, failed: 1 });
         windows.add_canary(&instance(0).id, Requests { ok: 750, failed: 250 }, failure_rates::past(USUAL, USUAL));
         matches!(windows.judge(at(10 * window), seconds(10), &usual), Finding::Harmful { .. })
+    });
+    assert!(is_harmful);
+}
+
+#[test]
+fn a_job_that_reports_first_in_each_window_excuses_no_canary() {
+    let mut windows = Windows::default();
+    let usual = Usual { requests: USUAL, sickest: None };
+    let is_harmful = (0..5).any(|window| {
+        windows.add_other(&instance(1).id, Requests { ok: 1, failed: 0 });
+        windows.judge(at(10 * window), seconds(9), &usual);
+        windows.add_canary(&instance(0).id, Requests { ok: 750, failed: 250 }, failure_rates::past(USUAL, USUAL));
+        matches!(windows.judge(at(10 * window + 9), seconds(9), &usual), Finding::Harmful { .. })
     });
     assert!(is_harmful);
 }

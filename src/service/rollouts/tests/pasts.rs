@@ -49,6 +49,17 @@ fn an_instance_that_starts_during_an_outage_is_not_sick() {
 }
 
 #[test]
+fn an_outage_before_a_stage_of_all_instances_excuses_no_harm() {
+    let mut world = World::new(2, 100);
+    world.processes.iter_mut().for_each(|process| process.age = 30);
+    let end = world.run(|world| {
+        let of_outage = if world.time < 28 { 20 } else { 0 };
+        world.serve(|process| of_outage + of_value(process));
+    });
+    assert_aborted_for_requests(&end);
+}
+
+#[test]
 fn a_new_instance_may_be_sick_while_the_canaries_are_well() {
     let end = World::new(2, 100).run(|world| {
         world.start_at(START + 12, 2);
