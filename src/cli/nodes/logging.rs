@@ -93,8 +93,9 @@ fn alarm(health: &OutputHealth) -> Option<LocalAlarm> {
 }
 
 pub(super) fn filter(log: &str) -> Result<EnvFilter, Failure> {
-    // A single level applies to Confman only; the levels of libraries stay unchanged.
+    // A single level applies to Confman. It makes no library log more.
     let text = match log.parse::<tracing::Level>() {
+        Ok(level) if level > tracing::Level::INFO => format!("{LOG_DEFAULT},confman={level}"),
         Ok(_) => LOG_DEFAULT.replacen("info", log, 1),
         Err(_) => log.to_owned(),
     };
@@ -124,5 +125,14 @@ mod tests {
         assert_eq!(hint("debug"), Some(tracing::Level::DEBUG.into()));
         assert!(filter("warn,confman::raft=trace").is_ok());
         assert!(filter("confman=loud").is_err());
+    }
+
+    #[test]
+    fn a_single_level_makes_no_library_log_more() {
+        let subscriber = tracing_subscriber::registry().with(filter("trace").expect("a filter"));
+        tracing::subscriber::with_default(subscriber, || {
+            assert!(tracing::enabled!(target: "confman_consensus::raft", tracing::Level::TRACE));
+            assert!(!tracing::enabled!(target: "sfa", tracing::Level::DEBUG));
+        });
     }
 }
