@@ -25,6 +25,7 @@ const X_CONFMAN_MIN_VERSION: HeaderName = HeaderName::from_static("x-confman-min
 const X_CONFMAN_CONSISTENCY: HeaderName = HeaderName::from_static("x-confman-consistency");
 const X_CONFMAN_SESSION: HeaderName = HeaderName::from_static("x-confman-session");
 const X_CONFMAN_ROLLOUT: HeaderName = HeaderName::from_static("x-confman-rollout");
+const X_CONFMAN_SERIES: HeaderName = HeaderName::from_static("x-confman-series");
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 
 /// Maximum number of redirects per attempt. Working nodes never send more than two in a row.
@@ -412,6 +413,9 @@ impl Client {
         }
         if self.uses_default_stages && call.kind == Kind::Write {
             request = request.header(X_CONFMAN_ROLLOUT, "default");
+        }
+        if let (Some(series), Kind::Write) = (&self.series, call.kind) {
+            request = request.header(X_CONFMAN_SERIES, series.as_str());
         }
         if let Some(key) = key {
             // Followers redirect clients with X-API-Key, and forward requests with Authorization: many clients drop

@@ -79,6 +79,7 @@ pub use feed::{Feed, Mark, Reporter, RestartKeys, Selection, Source, Start, Upda
 pub use live::{Live, LiveBuilder, LiveUpdates};
 pub use operations::{Deleted, RolledBack, Written};
 pub use pages::{Page, Pages};
+use rand::RngExt;
 pub use recent::RecentRequest;
 pub use reviews::{ChangeAction, Resource};
 pub use settings::{ClientConfig, Consistency, InvalidAddress};
@@ -102,6 +103,8 @@ pub struct Client {
     override_reason: Option<String>,
     /// See [`Client::with_default_stages`].
     uses_default_stages: bool,
+    /// The name of the series of its writes.
+    series: Option<RequestId>,
     /// See [`Client::with_rollout`].
     rollout: Option<Arc<Option<Rollout>>>,
     /// See [`Client::effective`].
@@ -163,6 +166,7 @@ impl Client {
             idempotency_key: None,
             override_reason: None,
             uses_default_stages: false,
+            series: None,
             rollout: None,
             is_effective: false,
             is_masked: false,
@@ -209,6 +213,12 @@ impl Client {
     #[doc(hidden)]
     pub fn with_default_stages(&self) -> Client {
         Client { uses_default_stages: true, ..self.clone() }
+    }
+
+    /// A client whose writes form a new series: they appear as one, and one revert takes back all of them.
+    pub fn with_new_series(&self) -> Client {
+        let name = RequestId::from_random(self.inner.rng.lock().random());
+        Client { series: Some(name), ..self.clone() }
     }
 
     /// A client for **one** write with this idempotency key: 1 to 255 visible ASCII characters. If the same write is

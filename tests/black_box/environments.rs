@@ -22,6 +22,7 @@ mod recent;
 mod references;
 mod revert;
 mod secrets;
+mod series;
 mod stops;
 mod teams;
 mod timers;

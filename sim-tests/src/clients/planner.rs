@@ -17,6 +17,7 @@ pub(super) async fn carry_out(client: &Client, goal: &Value, pace: Pace, trace: 
         Ok(PlanRequest { namespace, revert: Some(revert), .. }) => Goal::Revert(Revert {
             revisions: revert.revision.parse().into_iter().collect(),
             within: namespace,
+            includes_series: revert.series,
             includes_secrets: revert.secrets,
             by_revision: revert.by_revision,
             writes_settings: false,

@@ -22,7 +22,7 @@ use super::request::{Read, Role};
 use super::state::{Change, Cut, Id, State, text};
 
 /// The members of an event that its hash covers.
-const HASHED: [&str; 13] = [
+const HASHED: [&str; 14] = [
     "action",
     "actor",
     "change",
@@ -35,6 +35,7 @@ const HASHED: [&str; 13] = [
     "override",
     "requestId",
     "revision",
+    "series",
     "timestamp",
 ];
 

@@ -18,6 +18,7 @@
 //! | `needs.rs` | what a response can wait for |
 //! | `reads.rs`, `entries.rs`, `pages.rs`, `diffs.rs`, `search.rs`, `audit.rs`, `recent.rs`, `watch.rs` | the responses to reads |
 //! | `past.rs`, `etags.rs` | when a state is no longer available, and what an ETag stands for |
+//! | `series.rs` | the writes that share an id |
 //! | `members.rs` | the audit events of changes of the members |
 //! | `environments.rs`, `inherited.rs` | parents and secrets, and the audit events that a namespace inherits |
 //! | `erasure/` | erased values |
@@ -75,6 +76,7 @@ mod routes;
 mod rules;
 mod sealing;
 mod search;
+mod series;
 mod splits;
 mod spring;
 mod spring_sources;

@@ -93,6 +93,7 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
         is_dry_run: http.parameter("dryRun") == Some("true"),
         override_reason: http.parameter("override").filter(|_| !request.method().is_safe()).map(str::to_owned),
         uses_default_stages: http.header("x-confman-rollout") == Some("default"),
+        series: http.header("x-confman-series").map(str::to_owned),
         is_effective: implies_effective || http.parameter("effective") == Some("true"),
         implies_effective,
         implies_namespace,

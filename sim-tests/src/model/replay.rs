@@ -328,6 +328,11 @@ impl<'a> Replay<'a> {
         if self.state.changes.len() == changes {
             return Ok(());
         }
+        self.logs.check_series(logged, request, &stamp.actor)?;
+        // A change request writes in the series of its draft.
+        if !matches!(write, Write::Step(..)) {
+            self.state.note_series(changes, &logged.series());
+        }
         self.executions.effects.insert(exchange.id.clone(), at);
         let first = self.executions.of_operations.insert(exchange.operation.clone(), at);
         // A tree is deleted in parts, which `check_tree_delete` counts.

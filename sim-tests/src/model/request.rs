@@ -43,6 +43,8 @@ pub struct Request {
     pub override_reason: Option<String>,
     /// It must not skip the default stages of a policy.
     pub uses_default_stages: bool,
+    /// The name of its series.
+    pub series: Option<String>,
     /// It reads a namespace with what it inherits.
     pub is_effective: bool,
     /// It reads secrets without their values.

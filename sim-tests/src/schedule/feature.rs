@@ -227,7 +227,7 @@ impl Feature {
                 ROLLOUT_KINDS,
                 &[(Rollout, &[50, 90]), (Required, &[10, 60]), (Worker, &[0, 50, 80]), (Staged, &[0, 0, 30])],
             ),
-            Feature::Plans => (PLAN_KINDS, &[(NeverPromoted, &[0, 10]), (Import, &[20, 50])]),
+            Feature::Plans => (PLAN_KINDS, &[(NeverPromoted, &[0, 10]), (Import, &[20, 50]), (Series, &[0, 30, 70])]),
             Feature::Erasure => (ERASURE_KINDS, &[(Past, &[15, 50])]),
             Feature::Hooks => (HOOK_KINDS, &[(PickyReceiver, &[60, 100]), (FailingReceiver, &[5, 20, 50])]),
             Feature::Tokens => {

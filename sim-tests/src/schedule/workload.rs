@@ -216,6 +216,8 @@ pub enum Share {
     SpringForms,
     /// A request of Consul has `raw`, `token`, a comma or a folder in its name, or both `recurse` and `cas`.
     ConsulForms,
+    /// A write belongs to one of a few series.
+    Series,
 }
 
 impl Share {

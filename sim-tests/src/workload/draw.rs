@@ -56,6 +56,16 @@ pub(super) fn escaped(name: &str) -> String {
     name.replace('/', "%2F").replace('[', "%5B").replace(']', "%5D")
 }
 
+impl Drawn {
+    /// Whether it writes entries or parents, or is a step of a change request.
+    pub(super) fn may_change_values(&self) -> bool {
+        let Plain { method, path, .. } = &self.plain;
+        let is_of = |resource| path.starts_with(&format!("/api/v1/{resource}"));
+        let is_write = *method != Method::GET && ["config", "txn", "changes"].into_iter().any(is_of);
+        is_write || (*method == Method::PUT && is_of("namespaces"))
+    }
+}
+
 impl Draw<'_> {
     /// A request of this kind, or an earlier one again.
     pub fn request(&mut self, kind: &str) -> Drawn {
@@ -81,6 +91,7 @@ impl Draw<'_> {
         let drawn = self.with_review_options(drawn);
         let drawn = self.with_file_options(drawn);
         let drawn = self.with_environment_options(drawn);
+        let drawn = self.with_series(drawn);
         let mut drawn = self.with_default_stages(drawn);
         if self.has(Share::Extreme) && self.one_in(3) {
             match &mut drawn.plain.body {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::draw::Draw;
+use super::draw::{Draw, Drawn};
 use super::kinds::Kind;
 use crate::confidential::MARK;
 use crate::plain::Plain;
@@ -52,6 +52,13 @@ pub const PLAN_KINDS: &[Kind] = &[
 impl Draw<'_> {
     pub(super) fn some_keys(&mut self) -> BTreeSet<String> {
         BTreeSet::from([self.name.1.clone(), self.other_name().1, self.other_name().1])
+    }
+
+    pub(super) fn with_series(&mut self, mut drawn: Drawn) -> Drawn {
+        if drawn.may_change_values() && self.has_option(Share::Series) {
+            drawn.plain = drawn.plain.with("x-confman-series", self.pick(&["first", "first", "second"]));
+        }
+        drawn
     }
 
     /// Edits, a promotion or a rollback, in the form of the REST API.

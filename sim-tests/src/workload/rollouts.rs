@@ -1,6 +1,5 @@
 //! The kinds of requests about instances and rolling changes.
 
-use axum::http::Method;
 use serde_json::{Value, json};
 
 use super::draw::Drawn;
@@ -33,11 +32,7 @@ pub const ROLLOUT_KINDS: &[Kind] = &[
 impl Draw<'_> {
     /// Lets a write ask for default stages. A dry run has no log entry that would tell what its node has found.
     pub(super) fn with_default_stages(&mut self, mut drawn: Drawn) -> Drawn {
-        let Plain { method, path, .. } = &drawn.plain;
-        let is_of = |resource| path.starts_with(&format!("/api/v1/{resource}"));
-        let is_write = *method != Method::GET && ["config", "txn", "changes"].into_iter().any(is_of);
-        let is_write = is_write || (*method == Method::PUT && is_of("namespaces"));
-        if is_write && !path.contains("dryRun=") && self.has_option(Share::Staged) {
+        if drawn.may_change_values() && !drawn.plain.path.contains("dryRun=") && self.has_option(Share::Staged) {
             drawn.plain = drawn.plain.with("x-confman-rollout", "default");
         }
         drawn

@@ -23,6 +23,9 @@ pub(crate) struct Arguments {
     /// A revision, like 5:42. Several make one plan.
     #[arg(value_name = "REVISION", required = true, value_delimiter = ',', value_parser = revision)]
     revisions: Vec<LogId>,
+    /// Also take back the other revisions of the same command, like those of a large import.
+    #[arg(long)]
+    series: bool,
     /// Also take back what it did to secrets. Your key need not be able to read them.
     #[arg(long)]
     secrets: bool,
@@ -48,6 +51,7 @@ Examples:
   confman recent
   confman revert 5:42 --dry-run
   confman revert 5:42
+  confman revert 5:42 --series
 
 Exit codes: 0 success, 1 revision not found, cancelled or aborted, 2 usage, 3 refused, 4 unavailable, 5 outcome unknown,
 6 the requested history is no longer kept.";
@@ -63,17 +67,19 @@ fn revision(text: &str) -> Result<LogId, String> {
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let Arguments { revisions, secrets, namespace, plan: options, review, connection } = arguments;
+    let Arguments { revisions, series, secrets, namespace, plan: options, review, connection } = arguments;
     let format = connection.format()?;
     let revert = Revert {
         revisions: BTreeSet::from_iter(revisions.iter().copied()),
         within: namespace.clone(),
+        includes_series: *series,
         includes_secrets: *secrets,
         by_revision: true,
         writes_settings: true,
         avoids_change: review.propose.is_some(),
     };
     let names = Vec::from_iter(revert.revisions.iter().map(LogId::to_string)).join(", ");
+    let names = if *series { format!("the series of {names}") } else { names };
     connection.run_linearizable(async |client| {
         let mut plan = plan::make(&client, Goal::Revert(revert.clone()), Pace::Atomic).await?;
         for event in &plan.notes.reverted {
@@ -86,7 +92,6 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             refuse_problems(&plan)?;
         }
         tell_what_is_left_out(&plan, &names);
-        plan::revisions::warn_of_partial_import(&client, &plan, namespace.as_deref(), &selection(arguments)).await;
         let made = match &plan.notes.change {
             Some(id) => revert_change(&client, &plan, id, arguments, format).await?,
             None => {
@@ -140,16 +145,12 @@ fn tell_what_is_left_out(plan: &Plan, revisions: &str) {
             "warning: this reverts only a part of {revisions}. Applications may never have run the result"
         ));
     }
+    if has(&plan.notes.warnings, kind::PARTIAL_SERIES) {
+        output::note("add --series to revert all that the command wrote");
+    }
     if has(skipped, kind::SECRET) {
         output::note("add --secrets to revert secrets too");
     }
-}
-
-/// The options that select entries, each after a space.
-fn selection(arguments: &Arguments) -> String {
-    let namespace = arguments.namespace.as_ref().map(|name| format!(" --namespace {name}")).unwrap_or_default();
-    let secrets = if arguments.secrets { " --secrets" } else { "" };
-    format!("{namespace}{secrets}")
 }
 
 fn has(notes: &[PlanNote], kind: &str) -> bool {

@@ -41,6 +41,9 @@ struct Filters {
     /// Only writes with which an admin has overridden a policy.
     #[arg(long = "override")]
     only_overrides: bool,
+    /// Only the writes of one command, like a large import.
+    #[arg(long, value_name = "ID")]
+    series: Option<String>,
     /// Only events at or after this time, like 1h or 'today 19:16'.
     #[arg(long, value_name = "TIME", value_parser = times::past)]
     since: Option<String>,
@@ -51,7 +54,7 @@ struct Filters {
 
 impl Filters {
     fn is_any_set(&self) -> bool {
-        let texts = [&self.actor, &self.entry, &self.action, &self.since, &self.until];
+        let texts = [&self.actor, &self.entry, &self.action, &self.series, &self.since, &self.until];
         self.only_overrides || texts.iter().any(|text| text.is_some())
     }
 
@@ -61,14 +64,15 @@ impl Filters {
             .with_filter("key", self.entry.as_deref())
             .with_filter("action", self.action.as_deref())
             .with_filter("override", self.only_overrides.then_some("true"))
+            .with_filter("series", self.series.as_deref())
             .with_filter("since", self.since.as_deref())
             .with_filter("until", self.until.as_deref())
     }
 }
 
 const EXAMPLES: &str = "\
-Lists changes, newest first: time, action, namespace, key, actor, revision. A terminal also shows the reason of an
-override. JSON output has that, the values, their digests and the hash chain.
+Lists changes, newest first: time, action, namespace, key, actor, revision. A terminal also shows the series, and the
+reason of an override. JSON output has those, the values, their digests and the hash chain.
 
 Examples:
   confman audit payments
@@ -106,8 +110,12 @@ fn row(event: AuditEvent) -> Vec<Cell> {
     let key = event.key.unwrap_or_default();
     let cells = [event.timestamp, event.action, event.namespace, key, event.actor, event.revision];
     // Scripts know the columns of a pipe.
-    let reason = event.override_reason.filter(|_| Screen::stdout().is_terminal());
-    cells.into_iter().chain(reason.map(|reason| format!("override: \"{reason}\""))).map(plain).collect()
+    if !Screen::stdout().is_terminal() {
+        return cells.map(plain).to_vec();
+    }
+    let series = event.series.map(|series| format!("series {series}"));
+    let reason = event.override_reason.map(|reason| format!("override: \"{reason}\""));
+    cells.into_iter().chain(series).chain(reason).map(plain).collect()
 }
 
 fn with_advice(error: Error) -> Failure {

@@ -1,7 +1,7 @@
 //! `confman recent`: what is wrong now, and what has changed.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroUsize;
 
 use confman_client::{Client, Error, RecentRequest};
@@ -93,14 +93,14 @@ async fn problems_of_descendants(client: &Client, top: &str) -> Result<Vec<Recen
     Ok(problems)
 }
 
-/// Joins pages until they have enough rows. In text, an import counts as one row.
+/// Joins pages until they have enough rows. In text, a series counts as one row.
 async fn read(client: &Client, arguments: &Arguments, format: Format) -> Result<RecentList, Error> {
     let default = if arguments.since.is_some() { usize::MAX } else { ROWS_DEFAULT };
     let limit = arguments.limit.map_or(default, NonZeroUsize::get);
     let mut request = RecentRequest {
         namespace: arguments.namespace.clone(),
         since: arguments.since.clone(),
-        // The transactions of an import are only recognized within a page.
+        // A series can fill many items.
         limit: Some(limit.clamp(50, PAGE_ITEMS_MAX)),
         ..RecentRequest::default()
     };
@@ -108,11 +108,14 @@ async fn read(client: &Client, arguments: &Arguments, format: Format) -> Result<
     all.pagination.limit = limit.min(PAGE_ITEMS_MAX);
     request.cursor = all.pagination.next_cursor.take();
     loop {
-        let mut rows = (0..all.items.len()).filter(|at| format == Format::Json || !all.items[*at].continues);
-        let excess = rows.nth(limit);
-        if excess.is_some() || request.cursor.is_none() {
-            all.items.truncate(excess.unwrap_or(usize::MAX));
-            all.pagination.has_more = excess.is_some();
+        let count = if format == Format::Json { all.items.len() } else { rows(&all.items).len() };
+        if count > limit || request.cursor.is_none() {
+            if format == Format::Json {
+                all.items.truncate(limit);
+            } else {
+                all.items = rows(&all.items).into_iter().take(limit).flatten().cloned().collect();
+            }
+            all.pagination.has_more = count > limit;
             if format == Format::Text {
                 add_names(client, &mut all).await;
             }
@@ -125,6 +128,20 @@ async fn read(client: &Client, arguments: &Arguments, format: Format) -> Result<
         all.missing.sort();
         all.missing.dedup();
     }
+}
+
+/// The items of each row: a series, or a single revision. Other writes can come between those of a series.
+fn rows(items: &[RecentRevision]) -> Vec<Vec<&RecentRevision>> {
+    let mut rows = Vec::new();
+    let mut places = BTreeMap::new();
+    for item in items {
+        let place = *places.entry(item.series.as_ref().unwrap_or(&item.revision)).or_insert(rows.len());
+        if place == rows.len() {
+            rows.push(Vec::new());
+        }
+        rows[place].push(item);
+    }
+    rows
 }
 
 /// Puts the names of the authors into a list that becomes text.
@@ -159,8 +176,10 @@ fn text(list: &RecentList, of_descendants: &[RecentProblem], arguments: &Argumen
     } else {
         lines.push(screen.paint("Changes, newest first:", Tone::Heading));
     }
-    for series in list.items.chunk_by(|_, older| older.continues) {
-        lines.extend(row_lines(series).iter().map(|line| format!("  {}", one_line(line))));
+    for series in rows(&list.items) {
+        let mut row = row_lines(&series);
+        row.extend(revert_line(&series));
+        lines.extend(row.iter().map(|line| format!("  {}", one_line(line))));
     }
     if list.pagination.has_more {
         lines.push("Show older changes with --limit or --since.".to_owned());
@@ -211,7 +230,7 @@ fn evidence_lines(problem: &RecentProblem) -> Vec<String> {
     }
     let writes = &problem.writes;
     for write in writes {
-        let mut row = row_lines(std::slice::from_ref(write));
+        let mut row = row_lines(&[write]);
         row[0].insert_str(0, "after ");
         lines.extend(row);
     }
@@ -230,7 +249,8 @@ fn evidence_lines(problem: &RecentProblem) -> Vec<String> {
         lines.push(format!("this command also takes back the secrets {names}:"));
     }
     let secrets = if revert.has_secrets { " --secrets" } else { "" };
-    lines.push(format!("confman revert {}{secrets}", revert.revisions.join(" ")));
+    let series = if revert.series { " --series" } else { "" };
+    lines.push(format!("confman revert {}{series}{secrets}", revert.revisions.join(" ")));
     lines
 }
 
@@ -241,17 +261,16 @@ fn needed_role(write: &RecentRevision, failing: &str) -> Option<String> {
     (!is_own).then(|| format!("{role} of {} can take it back", output::some_of(&write.namespaces, NAMED_MAX)))
 }
 
-fn revert_command(series: &[RecentRevision]) -> String {
+/// The command that takes back a whole series, also those of its revisions that the list does not have.
+fn revert_line(series: &[&RecentRevision]) -> Option<String> {
+    let newest = series.iter().find(|item| item.series.is_some() && item.revertible)?;
     let has_secret = series.iter().flat_map(|item| &item.diffs).any(|diff| diff.secret);
-    format!("confman revert {}{}", revisions_of(series), if has_secret { " --secrets" } else { "" })
+    let secrets = if has_secret { " --secrets" } else { "" };
+    Some(format!("    take back the whole series with: confman revert {} --series{secrets}", newest.revision))
 }
 
-fn revisions_of(series: &[RecentRevision]) -> String {
-    Vec::from_iter(series.iter().map(|item| item.revision.as_str())).join(" ")
-}
-
-/// One revision, or the revisions of an import.
-fn row_lines(series: &[RecentRevision]) -> Vec<String> {
+/// One revision, or those of a series.
+fn row_lines(series: &[&RecentRevision]) -> Vec<String> {
     let newest = &series[0];
     let mut namespaces = Vec::from_iter(series.iter().flat_map(|item| &item.namespaces).map(String::as_str));
     namespaces.sort_unstable();
@@ -260,7 +279,8 @@ fn row_lines(series: &[RecentRevision]) -> Vec<String> {
         if namespaces.len() > NAMED_MAX { format!("{} namespaces", namespaces.len()) } else { namespaces.join(", ") };
     let author = newest.author.as_ref().unwrap_or(&newest.actor);
     let mut heading = vec![newest.revision.clone(), local_time(&newest.timestamp), author.clone(), place];
-    heading.extend(newest.reverts.iter().map(|revision| format!("reverts {revision}")));
+    let reverted: Option<Vec<_>> = series.iter().map(|item| item.reverts.clone()).collect();
+    heading.extend(reverted.map(|revisions| format!("reverts {}", output::some_of(&revisions, NAMED_MAX))));
     heading.extend(newest.reason.iter().map(|reason| format!("\"{reason}\"")));
     heading.extend(newest.change.iter().map(|id| format!("(change {id})")));
     heading.extend(newest.override_reason.iter().map(|reason| format!("override: \"{reason}\"")));
@@ -271,9 +291,7 @@ fn row_lines(series: &[RecentRevision]) -> Vec<String> {
     }
     let total: u64 = series.iter().map(|item| item.count).sum();
     if series.len() > 1 {
-        let is_revertible = series.iter().all(|item| item.revertible);
-        let revisions = if is_revertible { revert_command(series) } else { revisions_of(series) };
-        lines.push(format!("    ... {total} entries in all, in {} revisions: {revisions}", series.len()));
+        lines.push(format!("    ... {total} entries in {} revisions", series.len()));
     } else if total > newest.diffs.len() as u64 {
         lines.push(format!("    ... {total} entries in all"));
     }

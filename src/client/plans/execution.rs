@@ -41,7 +41,22 @@ fn changes(write: &Write) -> usize {
 impl<'a> Execution<'a> {
     pub fn new(client: Client, plan: &'a Plan, writes: Vec<Write>) -> Execution<'a> {
         let total = writes.iter().map(changes).sum();
-        Execution { client, plan, writes: writes.into(), written: BTreeMap::new(), done: 0, total, revision: None }
+        let mut execution =
+            Execution { client, plan, writes: writes.into(), written: BTreeMap::new(), done: 0, total, revision: None };
+        execution.join_writes();
+        execution
+    }
+
+    /// Several writes form a series.
+    fn join_writes(&mut self) {
+        if self.writes.len() > 1 && self.client.series.is_none() {
+            self.client = self.client.with_new_series();
+        }
+    }
+
+    /// The client of its writes, with their series.
+    pub fn client(&self) -> &Client {
+        &self.client
     }
 
     /// The changes of the next request. They are in doubt if that is abandoned, or if its outcome is unknown.
@@ -117,5 +132,6 @@ impl<'a> Execution<'a> {
         for batch in batches.into_iter().rev().filter(|batch| !batch.is_empty()) {
             self.writes.push_front(Write::Entries(batch));
         }
+        self.join_writes();
     }
 }

@@ -79,16 +79,13 @@ impl Source for Client {
     }
 
     async fn events(&self, revision: LogId) -> Result<Events, Error> {
-        let revert = PlanRevert {
-            revision: revision.to_string(),
-            secrets: false,
-            also: Vec::new(),
-            events_only: true,
-            by_revision: false,
-        };
-        let call = plan_call(&PlanRequest { revert: Some(revert), ..PlanRequest::default() });
-        let found = parse::<wire::Plan>(&self.must_find(&call).await?, false)?.written.unwrap_or_default();
+        let found = self.events_of(PlanRevert { revision: revision.to_string(), ..PlanRevert::default() }).await?;
         Ok(Events { readable: found.events, is_incomplete: found.incomplete })
+    }
+
+    async fn series(&self, event: &AuditEvent) -> Result<Vec<LogId>, Error> {
+        let revert = PlanRevert { revision: event.revision.clone(), series: true, ..PlanRevert::default() };
+        Ok(self.events_of(revert).await?.series.iter().flat_map(|revision| revision.parse()).collect())
     }
 
     async fn namespace_events(&self, namespace: &str) -> Result<Vec<AuditEvent>, Error> {
@@ -138,6 +135,12 @@ impl Client {
             Either::Left((listed, _)) => listed.map(Some),
             Either::Right(_) => Ok(None),
         }
+    }
+
+    async fn events_of(&self, revert: PlanRevert) -> Result<wire::PlanEvents, Error> {
+        let revert = Some(PlanRevert { events_only: true, ..revert });
+        let call = plan_call(&PlanRequest { revert, ..PlanRequest::default() });
+        Ok(parse::<wire::Plan>(&self.must_find(&call).await?, false)?.written.unwrap_or_default())
     }
 
     /// Sets the settings of a namespace, unless it has changed since it was `current`.

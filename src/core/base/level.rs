@@ -51,6 +51,8 @@ impl Level {
     pub const PRIVATE_PAST: Level = Level(7);
     /// A value without a type keeps that of its entry, and a new override of an inherited secret is a secret.
     pub const KEPT_KINDS: Level = Level(7);
+    /// The writes of one command can share an id, which their audit events carry.
+    pub const SERIES: Level = Level(7);
     /// The level of the previous release. Below it, a node votes, replicates and applies, but serves no client.
     pub const OLDEST_SERVED: Level = Level(6);
     /// The highest level that this version supports.

@@ -2,6 +2,7 @@ mod api_keys;
 mod connections;
 mod descendants;
 mod erasure;
+mod events;
 mod groups;
 mod hooks;
 mod inheritance;
@@ -21,15 +22,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
+use self::events::ChangeDetails;
 pub use self::membership::apply_membership;
 use self::quotas::Quotas;
 use super::once::{self, StoredOutcome};
 use super::quota::Growth;
 use super::{
-    Action, ApiKeyName, ApiKeyState, AuditEvent, ChainHash, Change, ChangeState, Command, Content, Counted, CursorKey,
-    Digest, Effects, Entry, EventId, FailedCompare, Grants, IdempotencyKey, Inheritance, Key, KeyState, Namespace,
-    NamespaceRecord, Notes, Op, OpResult, Outcome, QuotaState, Receipt, ReceiptPlace, Record, Registry, Resource, Role,
-    Settings, Tombstone, Txn, TxnOp, Usage, nesting,
+    Action, ApiKeyName, ApiKeyState, ChainHash, Change, ChangeState, Command, Content, Counted, CursorKey, Effects,
+    Entry, FailedCompare, Grants, IdempotencyKey, Inheritance, Key, KeyState, Namespace, NamespaceRecord, Notes, Op,
+    OpResult, Outcome, QuotaState, Receipt, ReceiptPlace, Record, Registry, Resource, Role, SeriesId, Settings,
+    Tombstone, Txn, TxnOp, Usage, nesting,
 };
 use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime, Term, WallTime};
 
@@ -187,6 +189,8 @@ struct Transition<'a, V> {
     growth: BTreeMap<Namespace, Growth>,
     /// For the next audit events.
     notes: Notes,
+    /// For the next events of entries and namespaces.
+    series: Option<SeriesId>,
     /// The principal that the written entries name instead of the actor.
     author: Option<String>,
 }
@@ -211,6 +215,8 @@ impl<'a, V: View> Transition<'a, V> {
             keys: Vec::new(),
             growth: BTreeMap::new(),
             notes: Notes::default(),
+            // A change request writes in the series of its draft.
+            series: command.write.series().filter(|_| !matches!(command.write.op, Op::Review(_))),
             author: None,
         }
     }
@@ -541,29 +547,6 @@ impl<'a, V: View> Transition<'a, V> {
         let n = u32::try_from(self.keys.len()).expect("a command changes at most a few hundred keys");
         self.keys.push(Change::Key { n, state, replaces });
     }
-
-    /// Appends the audit event of a change that has an effect.
-    fn record(&mut self, details: ChangeDetails<'_>) {
-        let n = u32::try_from(self.effects.events.len()).expect("a command creates a few events for each key");
-        let mut event = AuditEvent {
-            id: EventId { revision: self.at, n },
-            timestamp: self.effects.log_time,
-            action: details.action,
-            actor: self.command.actor.clone(),
-            request_id: self.command.request_id.clone(),
-            namespace: details.namespace.cloned(),
-            key: details.key.cloned(),
-            old_digest: details.old_digest,
-            new_digest: details.new_digest,
-            old_revision: details.old_revision,
-            notes: (self.notes != Notes::default()).then(|| Box::new(self.notes.clone())),
-            previous_hash: self.audit_head,
-            hash: self.audit_head,
-        };
-        event.hash = event.chained_hash();
-        self.audit_head = event.hash;
-        self.effects.events.push(event);
-    }
 }
 
 /// The revision of a live entry.
@@ -571,23 +554,6 @@ fn live_revision(state: &KeyState) -> Option<LogId> {
     match state {
         KeyState::Live(entry) => Some(entry.revision),
         KeyState::Deleted(_) => None,
-    }
-}
-
-/// The contents of an audit event, except who, when, and its place in the chain.
-struct ChangeDetails<'a> {
-    action: Action,
-    namespace: Option<&'a Namespace>,
-    key: Option<&'a Key>,
-    old_digest: Option<Digest>,
-    new_digest: Option<Digest>,
-    old_revision: Option<LogId>,
-}
-
-impl<'a> ChangeDetails<'a> {
-    /// Without digests.
-    fn bare(action: Action, namespace: Option<&'a Namespace>, key: Option<&'a Key>) -> ChangeDetails<'a> {
-        ChangeDetails { action, namespace, key, old_digest: None, new_digest: None, old_revision: None }
     }
 }
 

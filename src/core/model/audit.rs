@@ -10,7 +10,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use super::{ApiKeyState, Content, Key, Limits, Namespace, NamespaceState, ResourceKind, Take};
+use super::{ApiKeyState, Content, Key, Limits, Namespace, NamespaceState, ResourceKind, SeriesId, Take};
 use crate::base::{JsonObject, JsonValue, LogId, RequestId, WallTime, sha256, write_joined, write_quoted};
 
 /// The hash of one event. It covers all events before it.
@@ -55,6 +55,9 @@ pub struct Notes {
     pub override_reason: Option<String>,
     /// The settings of a resource, the reason of a change request, a comment, or why a timer has failed.
     pub detail: Option<String>,
+    /// Only the events of entries and namespaces have it. [`Trailer`] encodes this field.
+    #[serde(skip)]
+    pub series: Option<SeriesId>,
 }
 
 /// The encoding of the old revision and the notes of an event. The first two variants have the bytes of an optional
@@ -64,11 +67,13 @@ pub enum Trailer {
     Neither,
     Revision(LogId),
     Notes(Option<LogId>, Box<Notes>),
+    InSeries(Option<LogId>, Box<Notes>, SeriesId),
 }
 
 impl Trailer {
     pub fn of(event: &AuditEvent) -> Trailer {
         match (event.old_revision, event.notes.clone()) {
+            (revision, Some(notes)) if let Some(series) = notes.series => Trailer::InSeries(revision, notes, series),
             (revision, Some(notes)) => Trailer::Notes(revision, notes),
             (revision, None) => revision.map_or(Trailer::Neither, Trailer::Revision),
         }
@@ -79,6 +84,9 @@ impl Trailer {
             Trailer::Neither => (None, None),
             Trailer::Revision(revision) => (Some(revision), None),
             Trailer::Notes(revision, notes) => (revision, Some(notes)),
+            Trailer::InSeries(revision, notes, series) => {
+                (revision, Some(Box::new(Notes { series: Some(series), ..*notes })))
+            }
         }
     }
 }
@@ -183,6 +191,10 @@ impl Digest {
 
     /// Like [`Digest::of_namespace`]. With parents, the JSON also has their list.
     pub fn of_settings(NamespaceState { description, owner, parents, .. }: &NamespaceState) -> Digest {
+        Digest::with_parents(description, owner, parents)
+    }
+
+    pub fn with_parents(description: &str, owner: &str, parents: &[impl Serialize]) -> Digest {
         if parents.is_empty() {
             return Digest::of_namespace(description, owner);
         }
@@ -229,6 +241,10 @@ impl AuditEvent {
         has_detail && matches!(self.action, Action::NamespaceSet | Action::NamespaceDelete)
     }
 
+    pub fn series(&self) -> Option<SeriesId> {
+        self.notes.as_ref()?.series
+    }
+
     /// The bytes of the event in its hash, which come after the previous hash.
     pub fn canonical(&self) -> Vec<u8> {
         // RFC 8785 sorts the members by name (section 3.2.3). All are strings, which are written as section 3.2.2.2
@@ -248,6 +264,7 @@ impl AuditEvent {
         event.add_some("override", notes.and_then(|notes| notes.override_reason.as_deref()));
         event.add("requestId", self.request_id.as_str());
         event.add("revision", &self.id.revision);
+        event.add_some("series", self.series().map(|series| series.to_string()).as_deref());
         event.add("timestamp", &self.timestamp);
         event.end();
         json
@@ -408,6 +425,7 @@ mod tests {
             AuditEvent { old_digest: digest, ..event() },
             AuditEvent { new_digest: digest, ..event() },
             AuditEvent { previous_hash: [1; 32], ..event() },
+            AuditEvent { notes: Some(Box::new(Notes { series: Some(SeriesId(1)), ..Notes::default() })), ..event() },
         ];
         for other in changed {
             assert_ne!(other.chained_hash(), hash, "{other:?}");

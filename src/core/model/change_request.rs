@@ -74,6 +74,9 @@ pub struct ChangeRequest {
     /// The entries that its writers want to be plain, also if they override secrets.
     #[serde(skip)]
     pub(crate) plain: BTreeSet<(Namespace, super::Key)>,
+    /// The series in which it was proposed, until somebody edits it.
+    #[serde(skip)]
+    pub(crate) series: Option<super::SeriesId>,
 }
 
 /// Stored: the order is fixed.
@@ -227,7 +230,7 @@ impl Resource for ChangeRequest {
         ],
     };
 
-    annexes!(TEAMS: [terms, rollout, last_edits], EVIDENCE: [rollout_terms, canary_records], REPAIRS: [is_widened, waits_for], MAKERS: [parties, plain]);
+    annexes!(TEAMS: [terms, rollout, last_edits], EVIDENCE: [rollout_terms, canary_records], REPAIRS: [is_widened, waits_for], MAKERS: [parties, plain, series]);
 }
 
 impl Resource for OpenChange {

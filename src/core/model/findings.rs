@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Namespace, Origin, Protection, SpringMode, Untyped};
+use super::{Namespace, Origin, Protection, SeriesId, SpringMode, Untyped};
 
 /// See the module. Writes have it from format level 7 on.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,4 +25,6 @@ pub struct Findings {
     /// What the policies of those profiles demand, by their prefixes.
     pub demands: BTreeMap<Namespace, Protection>,
     pub untyped: Untyped,
+    /// The series that the client has named.
+    pub series: Option<SeriesId>,
 }

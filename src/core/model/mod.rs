@@ -54,6 +54,7 @@ mod resource;
 mod rollout;
 mod routes;
 mod rules;
+mod series;
 mod spring;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
@@ -130,6 +131,7 @@ pub use rollout::{RequiredPlan, with_descendants};
 pub use routes::{Routes, Slots, Take, slot_of};
 pub(crate) use rules::Connections;
 pub use rules::{DescendantRules, Rule};
+pub use series::{ParseSeriesIdError, SeriesId};
 pub use spring::{SpringMode, SpringSource};
 pub use txn::{Compare, FailedCompare, InvalidTxn, OpResult, Txn, TxnOp};
 pub use untyped::{Misfit, Untyped, kept_types};

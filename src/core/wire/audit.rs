@@ -47,6 +47,10 @@ pub struct AuditEvent {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub detail: Option<String>,
+    /// The id of the series that the write belongs to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub series: Option<String>,
     pub revision: String,
     pub request_id: String,
     /// The hash of the event before. Zeros for the first event. Empty without the right to all secrets.

@@ -13,7 +13,8 @@ impl Death {
 }
 
 impl AuditEvent {
-    /// The parents of its namespace afterwards, if it has changed them.
+    /// The parents of its namespace afterwards, if it has changed them. A single parent named `none` looks like no
+    /// parent: only the digest tells them apart.
     pub fn parents(&self) -> Option<Vec<String>> {
         // The audit chain hashes the detail, so its form `parents: base, eu` is permanent.
         match self.detail.as_deref()?.strip_prefix("parents: ")? {

@@ -141,6 +141,7 @@ mod tests {
         assert!(bytes(serde_json::to_string(&namespace)) < NAMESPACE_JSON_BYTES);
         let digest = Some(format!("sha256:{}", "f".repeat(64)));
         let event = AuditEvent {
+            series: None,
             change: None,
             detail: None,
             override_reason: None,

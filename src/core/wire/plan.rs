@@ -150,6 +150,10 @@ pub struct PlanRevert {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "node", schemars(length(max = 100), extend("examples" = [])))]
     pub also: Vec<String>,
+    /// Also take back the other revisions of their series.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub series: bool,
     /// Also take back what it did to secrets. Otherwise they are skipped.
     #[serde(default)]
     pub secrets: bool,
@@ -170,6 +174,10 @@ pub struct PlanEvents {
     pub events: Vec<AuditEvent>,
     /// Whether it also wrote entries that the key may not read.
     pub incomplete: bool,
+    /// With `series` in the request: all revisions of its series, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub series: Vec<String>,
 }
 
 /// What would change, and the transactions that do it.

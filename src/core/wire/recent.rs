@@ -50,8 +50,11 @@ pub struct RecentRevision {
     pub diffs: Vec<RecentDiff>,
     /// Whether it has written entries or parents, and history has the state before it.
     pub revertible: bool,
-    /// Whether it seems to belong to the same import as the item before it on this page: both are direct writes of 20
-    /// entries or more, by one actor, within ten seconds.
+    /// The id of its series. The revisions of one command, like a large import, share it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub series: Option<String>,
+    /// Whether it has the same series as the item before it on this page.
     pub continues: bool,
 }
 
@@ -134,6 +137,10 @@ pub struct RecentRevert {
     /// Newest first. There are several for an import, and if later writes have tried to fix the same entries.
     #[cfg_attr(feature = "node", schemars(extend("examples" = [["5:42"]])))]
     pub revisions: Vec<String>,
+    /// Whether the revert must include the other revisions of their series.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub series: bool,
     /// Whether the revert must include secrets.
     pub has_secrets: bool,
     /// The secrets that would return, in the namespaces that the key may read.

@@ -17,6 +17,7 @@ pub const SOPS: &str = "sops";
 pub const CIPHERTEXT: &str = "ciphertext";
 pub const UNSET_SECRET: &str = "unset-secret";
 pub const UNPAIRED_SECRET: &str = "unpaired-secret";
+pub const PARTIAL_SERIES: &str = "partial-series";
 pub const OVERRIDES_SECRET: &str = "overrides-secret";
 pub const CREDENTIAL: &str = "credential";
 pub const POSSIBLE_CREDENTIAL: &str = "possible-credential";
@@ -66,6 +67,7 @@ const WARNINGS: &[(&str, Severity)] = &[
     (CREDENTIAL, Severity::Stops),
     (OVERRIDES_SECRET, Severity::Stops),
     (UNPAIRED_SECRET, Severity::Stops),
+    (PARTIAL_SERIES, Severity::Stops),
     (BROKEN_REFERENCE, Severity::Stops),
     (VARIABLE_CLASH, Severity::Stops),
     (STOPS_INSTANCES, Severity::Stops),

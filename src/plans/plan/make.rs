@@ -49,6 +49,9 @@ pub trait Source: Sync {
     /// The events of a revision. An unknown one has none.
     fn events(&self, revision: LogId) -> impl Future<Output = Result<Events, Self::Error>> + Send;
 
+    /// All revisions of the series of an event, also those that the caller may not read.
+    fn series(&self, event: &AuditEvent) -> impl Future<Output = Result<Vec<LogId>, Self::Error>> + Send;
+
     /// The events that set or delete a namespace, newest first. Only [`Revert::writes_settings`] needs them.
     fn namespace_events(&self, _path: &str) -> impl Future<Output = Result<Vec<AuditEvent>, Self::Error>> + Send {
         async { Ok(Vec::new()) }

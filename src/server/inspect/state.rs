@@ -12,7 +12,7 @@ use confman_storage::audit::chain::{self, Verified};
 use confman_storage::keys::meta::{self, Summary};
 use confman_storage::keys::{
     RowError, Space, api_keys, audit, changes, config, dedup, history, history_bytes, lists, namespace_changes,
-    namespace_history, namespaces, quotas, resources, space_of, terms,
+    namespace_history, namespaces, quotas, resources, series, space_of, terms,
 };
 use openraft::AsyncRuntime;
 
@@ -170,6 +170,7 @@ impl StateCheck {
                 let is_empty = *value == audit::namespace_value();
                 if is_empty { Ok(()) } else { Err("its value must be empty".to_owned()) }
             }
+            Space::Series => series::decode(group, key, value).map(drop).map_err(text),
             Space::Dedup => {
                 self.found.receipts += 1;
                 let (principal, name) = dedup::decode_key(group, key).map_err(text)?;
@@ -382,6 +383,9 @@ pub fn name_row(group: GroupId, key: &[u8]) -> String {
         Some(Space::AuditByNamespace) => {
             let found = audit::decode_namespace_key(group, key).ok();
             found.map(|(space, (index, n))| format!("audit event {index}:{n} of namespace {space}"))
+        }
+        Some(Space::Series) => {
+            series::decode_key(group, key).ok().map(|(id, index)| format!("index {index} of series {id}"))
         }
         Some(Space::Terms) => terms::decode_key(group, key).ok().map(|first| format!("term from index {first}")),
         Some(Space::NamespaceChanges) => {

@@ -34,6 +34,7 @@ use crate::routing::read::LineageQuery;
 use crate::routing::relatives::HiddenDescendants;
 use crate::routing::relay::Relay;
 use crate::routing::rpc::{AnyRpc, Ask, BoundRpc, NodeRpc, Rpc};
+use crate::routing::series::SeriesQuery;
 use crate::routing::state::GetState;
 use crate::routing::streams::{DiscardStream, KeepStream, NextPiece};
 use crate::routing::transport::GetReadied;
@@ -135,6 +136,7 @@ requests! {
         HiddenDescendants(HiddenDescendants),
         CheckedRollout(GetCheckedRollout),
         DefaultStages(FindDefaultStages),
+        Series(SeriesQuery),
     }
 }
 
@@ -179,6 +181,7 @@ impl Question {
             Question::HiddenDescendants(request) => Box::new(BoundRpc { request, state: &() }),
             Question::CheckedRollout(request) => Box::new(BoundRpc { request, state: &() }),
             Question::DefaultStages(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Series(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Affected(request) => Box::new(BoundRpc { request, state: &() }),
             Question::RetiredBranch(never) => match *never {},
             Question::RetiredWarnings(never) => match *never {},
@@ -347,6 +350,7 @@ mod pinned {
             pins.check::<<HiddenDescendants as Rpc>::Response>("Response.HiddenDescendants");
             pins.check::<<GetCheckedRollout as Rpc>::Response>("Response.CheckedRollout");
             pins.check::<<FindDefaultStages as Rpc>::Response>("Response.DefaultStages");
+            pins.check::<<SeriesQuery as Rpc>::Response>("Response.Series");
             for request in pins.variants_of("Question") {
                 // The response to a request for a backup is a snapshot file. `tests/released` has those.
                 if !matches!(request, "Backup" | "BackupAt") {

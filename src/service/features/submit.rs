@@ -6,7 +6,7 @@ use std::sync::Arc;
 use confman_core::base::{Level, LogId, SessionToken};
 use confman_core::model::{
     Applied, Assessment, Checked, Clearance, Condition, Credential, Denial, Findings, Fingerprint, Grants,
-    IdempotencyKey, Key, Missing, Namespace, Once, Op, Qualifier, Step, Write,
+    IdempotencyKey, Key, Missing, Namespace, Once, Op, Qualifier, SeriesId, Step, Write,
 };
 
 use super::repairs::Repairs;
@@ -36,6 +36,8 @@ pub struct Submission {
     /// Whether the write must not skip the default stages of a policy.
     pub uses_default_stages: bool,
     pub intent: Intent,
+    /// Ignored during an upgrade.
+    pub series: Option<SeriesId>,
     /// The write gets a later log time than all that this session has seen.
     pub session: SessionToken,
     /// Must stay empty below format level 7.
@@ -95,6 +97,7 @@ impl Submission {
             is_dry_run: false,
             uses_default_stages: false,
             intent,
+            series: None,
             session,
             findings: Findings::default(),
         })
@@ -122,6 +125,9 @@ impl Submission {
     fn into_write(mut self, vault: &Vault, keys: Option<&DataKeys>, level: Level) -> Result<Write, Denial> {
         if level >= Level::KEPT_KINDS {
             self.findings.untyped.positions = self.intent.untyped_positions(&self.op);
+        }
+        if level >= Level::SERIES {
+            self.findings.series = self.series;
         }
         let Submission { op, credential, condition, idempotency_key, override_reason, is_dry_run, intent, .. } = self;
         let secrecy = intent.secrecy;
@@ -182,7 +188,8 @@ impl Submissions {
         let bytes = if submission.is_once() || has_secrets { submission.op.value_bytes() } else { 0 };
         let uses_default_stages = submission.uses_default_stages;
         let vault = self.groups.main().vault().clone();
-        let depends_on_level = uses_default_stages || !submission.intent.untyped.is_empty();
+        let depends_on_level =
+            uses_default_stages || !submission.intent.untyped.is_empty() || submission.series.is_some();
         let main = self.groups.main();
         let level = if depends_on_level { main.known_level().await? } else { main.level() };
         let prepare = move || {

@@ -35,6 +35,8 @@ pub(crate) struct Failure {
     pub healthy: u64,
     /// Those that fail or report.
     pub instances: u64,
+    /// Whether they have crashed, and none of them has a process.
+    pub is_down: bool,
     /// The key and the error of a rejection, if its report has them.
     pub details: Vec<String>,
     pub evidence: Evidence,
@@ -151,7 +153,11 @@ pub(super) fn failures(collected: &CollectedReports, targets: &Targets, now: Wal
                 by_kind.entry(kind).or_default().push((evidence, report));
             }
         }
-        for all in by_kind.into_values() {
+        let restarts = |instance: &Assessed<'_>| {
+            matches!(instance.condition, Condition::Failing(FailureKind::Crashing, _))
+                && instance.processes.running().next().is_some()
+        };
+        for (kind, all) in by_kind {
             let failing = all.len() as u64;
             let (mut evidence, report) = typical(all);
             // An instance without good values of its own may be a broken host.
@@ -166,6 +172,7 @@ pub(super) fn failures(collected: &CollectedReports, targets: &Targets, now: Wal
                 failing,
                 healthy,
                 instances: present,
+                is_down: kind == FailureKind::Crashing && !instances.iter().any(restarts),
                 details: details.cloned().collect(),
                 evidence,
             });

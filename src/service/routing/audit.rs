@@ -18,6 +18,7 @@ use super::gateway::Gateway;
 use super::lists::fitting;
 use super::locator::Locator;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
+use super::series::SeriesQuery;
 use crate::replica::read::cursor::{Cursor, Position, Query};
 use crate::replica::{ApiHandle, AuditAnswer, Freshness, PageRequest, ReadError};
 
@@ -160,6 +161,11 @@ impl AuditLog {
         }
         events.reverse();
         Ok(events)
+    }
+
+    /// See [`SeriesQuery::ask_all`].
+    pub(crate) async fn revisions_of(&self, query: SeriesQuery, wanted: &Wanted) -> Result<Vec<LogId>, ReadError> {
+        query.ask_all(&self.groups, &self.gateway, wanted).await
     }
 
     /// Moves a cursor on to the events at or before a time that is earlier than its last event.

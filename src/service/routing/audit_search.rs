@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use confman_core::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX, limits};
 use confman_core::base::{VersionVector, WallTime};
-use confman_core::model::{AuditEvent, EventId, Grants, Namespace};
+use confman_core::model::{AuditEvent, EventId, Grants, Namespace, SeriesId};
 use confman_storage::audit::AuditRecord;
 use serde::Serialize;
 
@@ -35,6 +35,9 @@ pub struct EventFilter {
     /// Both inclusive.
     pub since: Option<WallTime>,
     pub until: Option<WallTime>,
+    /// Without it, a cursor has the same checksum on a node of the previous release.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub series: Option<SeriesId>,
 }
 
 impl EventFilter {
@@ -44,6 +47,7 @@ impl EventFilter {
             && has(event.key.as_ref().map_or("", |key| key.as_str()), &self.key)
             && self.action.as_ref().is_none_or(|wanted| format!("{}.", event.action).starts_with(&format!("{wanted}.")))
             && (!self.only_overrides || event.notes.as_ref().is_some_and(|notes| notes.override_reason.is_some()))
+            && self.series.is_none_or(|series| event.series() == Some(series))
             && self.since.is_none_or(|since| since <= event.timestamp)
             && self.until.is_none_or(|until| event.timestamp <= until)
     }

@@ -46,6 +46,7 @@ pub(crate) mod relatives;
 pub(crate) mod relay;
 pub(crate) mod resources;
 pub(crate) mod rpc;
+pub(crate) mod series;
 mod spring;
 pub(crate) mod state;
 pub(crate) mod status;

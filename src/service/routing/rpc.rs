@@ -72,6 +72,7 @@ pub(crate) enum RpcKind {
     HiddenDescendants,
     CheckedRollout,
     DefaultStages,
+    Series,
 }
 
 /// The place where an [`Rpc`] is executed.

@@ -19,7 +19,7 @@ use super::{ApplyEntry, ApplyPayload};
 use crate::keys::meta::{self, Summary};
 use crate::keys::{
     StateView, Superseded, api_keys, audit, changes, config, dedup, history, history_bytes, lists, namespace_changes,
-    namespace_history, namespaces, quotas, resources, terms,
+    namespace_history, namespaces, quotas, resources, series, terms,
 };
 
 limits! {
@@ -199,6 +199,10 @@ impl<'a> Overlay<'a> {
             }
             self.summary.audit_head = event.hash;
             self.summary.audit_events += 1;
+        }
+        if let Some((id, event)) = effects.events.iter().find_map(|event| Some((event.series()?, event))) {
+            let (key, value) = series::row(group, id, event.id.revision);
+            self.write_new(key, value);
         }
         self.summary.log_time = effects.log_time;
         self.summary.steady_time = effects.steady_time;

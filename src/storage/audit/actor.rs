@@ -259,7 +259,9 @@ impl AuditRecord {
         let request_id = json_bytes(self.event.request_id.as_str());
         let notes =
             self.event.notes.iter().map(|it| value(&it.change) + value(&it.override_reason) + value(&it.detail));
+        let series = self.event.series().map_or(0, |_| r#","series":"0123456789abcdef""#.len());
         AUDIT_EVENT_JSON_BYTES
+            + series
             + notes.sum::<usize>()
             + names
             + request_id

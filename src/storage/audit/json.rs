@@ -77,6 +77,7 @@ impl Recipient<'_> {
             change: notes.change,
             override_reason: notes.override_reason,
             detail: notes.detail,
+            series: notes.series.map(|series| series.to_string()),
             revision: event.id.revision.to_string(),
             request_id: event.request_id.to_string(),
             previous_hash: hash(event.previous_hash),

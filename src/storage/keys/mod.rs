@@ -13,6 +13,7 @@
 //! | [`namespaces`] | namespace | its state, or tombstone |
 //! | [`audit`] | index, n | one event |
 //! | [`audit`] by namespace | namespace, index, n | nothing: the event is in the row above |
+//! | [`series`] | series, index | the term of a revision of that series |
 //! | [`dedup`] | principal, idempotency key | the outcome of the request with that key |
 //! | [`dedup`] by time | steady time, index | principal, idempotency key: the order in which receipts expire |
 //! | [`terms`] | first index | the term that starts there |
@@ -68,6 +69,7 @@ mod revisions;
 mod row_map;
 mod scan;
 mod search;
+pub mod series;
 mod since;
 mod space;
 mod spellings;

@@ -73,6 +73,11 @@ fn encode_again(space: Space, key: &[u8], value: &[u8], observed: &mut Observed)
             observed.value(&(&namespace, position));
             (audit::namespace_key(group, &namespace, position), audit::namespace_value())
         }
+        Space::Series => {
+            let (id, revision) = series::decode(group, key, value)?;
+            observed.value(&(id, revision));
+            series::row(group, id, revision)
+        }
         Space::Dedup => {
             let (principal, name) = dedup::decode_key(group, key)?;
             let receipt = dedup::decode_receipt(value)?;

@@ -23,10 +23,11 @@ pub enum Space {
     ApiKeys = 14,
     Quotas = 15,
     Resources = 16,
+    Series = 17,
 }
 
 impl Space {
-    pub const ALL: [Space; 16] = [
+    pub const ALL: [Space; 17] = [
         Space::Meta,
         Space::Config,
         Space::History,
@@ -43,6 +44,7 @@ impl Space {
         Space::ApiKeys,
         Space::Quotas,
         Space::Resources,
+        Space::Series,
     ];
 
     /// Whether its rows only exist for history, and are removed with it.
@@ -70,7 +72,7 @@ impl Space {
         match self {
             Config | History | Changes | Namespaces | NamespaceHistory | Lists | NamespaceChanges | Quotas
             | Resources => true,
-            Meta | Audit | AuditByNamespace | Dedup | Terms | DedupByTime | ApiKeys => false,
+            Meta | Audit | AuditByNamespace | Series | Dedup | Terms | DedupByTime | ApiKeys => false,
         }
     }
 
@@ -103,7 +105,7 @@ mod tests {
             assert_eq!(space_of(GroupId(4), &range.start), None);
             assert!(everything().start < range.start && range.end < everything().end);
         }
-        for nothing in [&[][..], &[1], &[1, 0, 0, 0], &[0, 0, 0, 0, 3], &[17, 0, 0, 0, 3]] {
+        for nothing in [&[][..], &[1], &[1, 0, 0, 0], &[0, 0, 0, 0, 3], &[18, 0, 0, 0, 3]] {
             assert_eq!(space_of(GroupId(3), nothing), None);
         }
     }

@@ -12,16 +12,17 @@ struct Process<'a> {
     user: &'a User<'a>,
     namespace: String,
     report: Value,
+    resolves: bool,
 }
 
 impl<'a> Process<'a> {
     fn start(user: &'a User<'a>, namespace: &str, name: &str, number: u32) -> Process<'a> {
         let report = json!({ "name": name, "process": number.to_string() });
-        Process { user, namespace: namespace.to_owned(), report }
+        Process { user, namespace: namespace.to_owned(), report, resolves: false }
     }
 
     fn send(&self) -> Value {
-        let request = format!("POST instances/{}?effective=true&wait=0s", self.namespace);
+        let request = format!("POST instances/{}?effective=true&wait=0s&resolve={}", self.namespace, self.resolves);
         let response = self.user.send(&request, self.report.clone()).with_status(&[200, 204]).expect("a poll");
         if response.status == 200 { response.json() } else { Value::Null }
     }
@@ -80,7 +81,7 @@ fn shown(problem: &Value) -> Value {
 }
 
 #[test]
-fn services_that_die_on_one_write_to_their_base_are_one_problem_until_it_is_reverted() {
+fn services_that_die_on_one_write_to_their_base_are_one_problem_until_they_are_back() {
     let cluster = with_keys(1);
     let admin = User::admin(&cluster);
     admin.put("base/pool", "10");
@@ -105,6 +106,12 @@ fn services_that_die_on_one_write_to_their_base_are_one_problem_until_it_is_reve
     admin.put("base/log", "debug");
     admin.says("recent", 0, &format!("the secrets base/password:\n    confman {command}\n"));
     run(&cluster, &format!("{command} --yes"));
+    let found = problem(&admin);
+    assert_eq!(found["message"], "3 of 3 instances in 3 namespaces have crashed, and have not come back");
+    assert_eq!([&shown(&found), &found["revert"]], [&json!([]), &Value::Null]);
+    for namespace in ["a", "b", "c"] {
+        Process::start(&admin, namespace, "web", 2).runs();
+    }
     assert_eq!(admin.get("recent")["problems"], json!([]));
 }
 
@@ -166,7 +173,42 @@ fn a_write_after_the_failure_is_never_blamed_and_a_failed_fix_goes_too() {
     assert_eq!([&shown(&found), &found["revert"]["revisions"]], [&json!([bad]), &json!([fix, bad])]);
     run(&cluster, &format!("revert {} {} --yes", text(&fix), text(&bad)));
     assert_eq!(admin.pairs("app"), "log=debug pool=10");
+    assert_eq!(problem(&admin)["revert"], Value::Null);
+    Process::start(&admin, "app", "web", 4).runs();
     assert_eq!(admin.get("recent")["problems"], json!([]));
+}
+
+#[test]
+fn a_write_to_the_target_of_a_reference_is_a_suspect() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    admin.put("app/port", "5432");
+    admin.put("app/address", "db:${port}");
+    admin.put("app/url", "postgres://${address}/shop");
+    let bad = revision(admin.put("app/port", "many"));
+    admin.put("app/log", "debug");
+    Process { resolves: true, ..Process::start(&admin, "app", "web", 1) }.fails(json!({ "key": "url", "error": "no" }));
+    assert_eq!(shown(&problem(&admin)), json!([bad]));
+}
+
+#[test]
+fn the_advice_has_a_whole_series_and_no_write_beside_it() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    admin.put("app/pool", "10");
+    let process = Process::start(&admin, "app", "web", 1).runs();
+    let write = |op: Value| {
+        let written = admin.send_with("POST txn", &[("x-confman-series", "job")], json!({ "ops": [op] }));
+        revision(written.expect(200).json())
+    };
+    let parts = [set("app", "pool", "0"), set("app", "log", "debug")].map(write);
+    write(set("other", "pool", "0"));
+    admin.put("other/later", "1");
+    process.dies();
+    let command = format!("revert {} {} --series", text(&parts[1]), text(&parts[0]));
+    admin.says("recent", 0, &format!("    confman {command}\n"));
+    run(&cluster, &format!("{command} --yes"));
+    assert_eq!([admin.pairs("app"), admin.pairs("other")], ["pool=10", "later=1"]);
 }
 
 #[test]

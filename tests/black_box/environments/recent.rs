@@ -39,7 +39,7 @@ fn outline(items: &[Value]) -> Vec<String> {
 fn import(admin: &User<'_>, namespace: &str, transactions: usize) {
     for part in 0..transactions {
         let ops = Vec::from_iter((0..500).map(|n| set(namespace, &format!("k{part}-{n}"), "1")));
-        admin.send("POST txn", json!({ "ops": ops })).expect(200);
+        admin.send_with("POST txn", &[("x-confman-series", "import")], json!({ "ops": ops })).expect(200);
     }
 }
 
@@ -75,7 +75,7 @@ fn a_reader_sees_its_namespaces_and_what_they_inherit_however_much_follows() {
     assert_eq!(outline(&items(&user, &format!("since={}", text(&inherited["updatedAt"]))))[..5], expected[..5]);
     user.says("recent base", 3, "requires reader on base");
     user.says("recent shop/none --since 1h", 0, "No changes in shop/none or below it since");
-    let printed = admin.says("recent", 0, "entries in all, in 24 revisions: confman revert ");
+    let printed = admin.says("recent", 0, "12500 entries in 25 revisions");
     assert!(printed.contains("pool: (none) -> 1"), "{printed}");
 }
 

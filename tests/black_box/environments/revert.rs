@@ -46,7 +46,8 @@ fn a_revert_takes_back_exactly_one_revision_in_any_group() {
     let entry = admin.get("config/a/n");
     assert_eq!((&entry["type"], &entry["labels"]), (&json!("number"), &json!({ "team": "x" })));
     writer.says(&format!("revert {bad}"), 0, "already reverted");
-    writer.says(&format!("revert {}", revision(entry)), 0, "2 changes");
+    // The revert has needed a transaction in each group.
+    writer.says(&format!("revert {} --allow-warning partial-series", revision(entry)), 0, "2 changes");
     assert_eq!(admin.pairs("a"), "later=1 n=two new=1");
 
     writer.says("revert 77:99999", 1, "no revision 77:99999");
@@ -172,7 +173,7 @@ fn a_new_entry_and_a_secret_are_repaired_without_stages() {
 }
 
 #[test]
-fn a_revert_explains_an_inherited_revision_and_a_part_of_an_import() {
+fn a_revert_explains_an_inherited_revision() {
     let cluster = with_keys(1);
     let admin = User::admin(&cluster);
     let team = User::with(&cluster, json!({ "name": "team", "grants": [{ "role": "writer", "prefix": "prod" }] }));
@@ -180,10 +181,23 @@ fn a_revert_explains_an_inherited_revision_and_a_part_of_an_import() {
     admin.inherit("prod", &["base"]).expect(201);
     let bad = revision(admin.put("base/pool", "0"));
     assert!(!team.says(&format!("revert {bad}"), 3, "requires writer on base").contains("today"));
+}
 
-    let import =
-        |prefix: &str| admin.write_all(&Vec::from_iter((0..20).map(|n| set("bulk", &format!("{prefix}{n}"), "1"))));
-    let [first, second] = ["a", "b"].map(import);
-    admin.says(&format!("revert {first} --dry-run"), 0, &format!("confman revert {first} {second}"));
-    assert!(!admin.says(&format!("revert {first} {second}"), 0, "40 changes").contains("part of an import"));
+#[test]
+fn a_parent_named_none_returns_and_is_never_guessed() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    admin.put("none/tracing", "off");
+    admin.put("full/tracing", "on");
+    let inherit = |parents: &[&str]| revision(admin.inherit("shop", parents).json());
+    let parents = || admin.get("namespaces/shop")["parents"].clone();
+    inherit(&["none"]);
+    admin.says(&format!("revert {}", inherit(&["full"])), 0, "reverted");
+    assert_eq!(parents(), json!(["none"]));
+    admin.says(&format!("revert {}", inherit(&[])), 0, "reverted");
+    assert_eq!(parents(), json!(["none"]));
+
+    let last = inherit(&["full"]);
+    admin.says("namespaces set shop --description other", 0, "");
+    admin.says(&format!("revert {last}"), 3, "no parents, or the parent `none`");
 }

@@ -23,6 +23,8 @@ pub struct Revert {
     pub revision: LogId,
     pub includes_secrets: bool,
     pub wants_only_events: bool,
+    /// Only with `wants_only_events`: the model plans no revert of several revisions.
+    pub wants_series: bool,
 }
 
 /// What a revert does with one entry.
@@ -59,6 +61,7 @@ impl Revert {
             revision: text(&revert["revision"]).parse().ok()?,
             includes_secrets: revert["secrets"] == true,
             wants_only_events: revert["eventsOnly"] == true,
+            wants_series: revert["series"] == true,
         })
     }
 }
@@ -84,7 +87,9 @@ impl Reading<'_> {
             |it: &&Change| self.may_read_event(it) && (within.is_empty() || is_within(&it.namespace, within));
         let (selected, others): (Vec<&Change>, Vec<&Change>) = all.iter().copied().partition(is_selected);
         if revert.wants_only_events {
-            return self.check_events_of(at, &all);
+            self.check_events_of(at, &all)?;
+            return self
+                .check_listed_series(selected.iter().find_map(|it| it.series()).filter(|_| revert.wants_series));
         }
         if selected.is_empty() {
             return self.check_status(404);
@@ -108,6 +113,7 @@ impl Reading<'_> {
         if let Some((fact, _, is_true)) = facts.iter().find(|(_, is_told, is_true)| is_told != is_true) {
             return Err(format!("it is {is_true} that {fact}"));
         }
+        self.check_partial_series(at, selected.iter().find_map(|it| it.series()))?;
         let steps = items(&plan["steps"]);
         if !steps.is_empty() && !items(&plan["problems"]).is_empty() {
             return Err("with a problem, it must have no steps".to_owned());
@@ -128,6 +134,29 @@ impl Reading<'_> {
             return Ok(());
         }
         writes.iter().try_for_each(|write| self.check_reverted_entry(revert, write))
+    }
+
+    fn check_listed_series(&self, series: Option<&Value>) -> Result<(), String> {
+        let [least, most] = series.map(|series| self.revisions_of(series)).unwrap_or_default();
+        let listed: BTreeSet<LogId> =
+            items(&self.told.body["written"]["series"]).iter().flat_map(|it| text(it).parse()).collect();
+        if least.is_subset(&listed) && listed.is_subset(&most) {
+            Ok(())
+        } else {
+            Err(format!("the series must have {least:?}, and at most {most:?}"))
+        }
+    }
+
+    /// The revert of a part of a series stops. So does one whose other parts cannot be read.
+    fn check_partial_series(&self, at: LogId, series: Option<&Value>) -> Result<(), String> {
+        let [least, most] = series.map(|series| self.revisions_of(series)).unwrap_or_default();
+        let has_others = |revisions: &BTreeSet<LogId>| revisions.iter().any(|other| *other != at);
+        let is_right = match warnings_of(&self.told.body, "partial-series").next() {
+            Some(warning) if text(&warning["message"]).ends_with("cannot be read") => series.is_some(),
+            Some(warning) => warning["stops"] == true && has_others(&most),
+            None => !has_others(&least),
+        };
+        if is_right { Ok(()) } else { Err(format!("its series has {least:?}, and at most {most:?}")) }
     }
 
     fn may_read_event(&self, event: &Change) -> bool {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use confman_core::base::{GroupId, WallTime};
+use confman_core::base::GroupId;
 use serde_json::{Value, json};
 
 use super::{Page, is_of_entry};
@@ -43,7 +43,8 @@ impl Page<'_> {
             "diffs": Value::from_iter(changes.iter().take(DIFFS).map(|it| self.diff(it))),
             "revertible": changes.iter().all(|it| (is_of_entry(it) || is_of_parents(it)) && self.is_kept(it)),
         });
-        row["continues"] = above.is_some_and(|above| is_one_import(above, &row)).into();
+        row["series"] = json!(first.series());
+        row["continues"] = first.series().is_some_and(|own| above.is_some_and(|above| above["series"] == *own)).into();
         row["reverts"] = self.reverted(changes);
         if let Some(author) = first.author.as_ref().filter(|it| **it != stamp.actor) {
             row["author"] = if changes.iter().all(|it| self.is_kept(it)) { json!(author) } else { optional(author) };
@@ -154,10 +155,4 @@ fn excerpt(value: &[char], start: usize) -> String {
     let end = value.len().min(start + EXCERPT);
     let dots = |is_cut: bool| if is_cut { "…" } else { "" };
     format!("{}{}{}", dots(start > 0), String::from_iter(&value[start..end]), dots(end < value.len()))
-}
-
-fn is_one_import(newer: &Value, older: &Value) -> bool {
-    let time_ms = |row: &Value| WallTime::parse(text(&row["timestamp"])).unwrap_or_default().0;
-    let are_large = [newer, older].iter().all(|row| row["change"].is_null() && row["count"].as_u64() >= Some(20));
-    are_large && newer["actor"] == older["actor"] && time_ms(newer) <= time_ms(older) + 10_000
 }

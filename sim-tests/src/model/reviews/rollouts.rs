@@ -138,7 +138,7 @@ pub fn show(change: &mut Value, state: &State, cut: &Cut) {
     let plan = current_plan(change, state, cut);
     let member = if is_rolling(change) { "progress" } else { "lastProgress" };
     let [own, attempt, ..] =
-        ["plan", "attempt", "skipped", "waived", "repairs", "minOutcomes", "waitsFor", "stagedRevert"]
+        ["plan", "attempt", "skipped", "waived", "repairs", "minOutcomes", "waitsFor", "stagedRevert", "series"]
             .map(|hidden| change[hidden].take());
     if let Some(mut plan) = plan {
         let is_required = Policies::above(state, cut, changed(change)).required_plan().is_some();

@@ -126,6 +126,7 @@ impl Writing<'_> {
                 self.write_draft(&mut change, draft, None)?;
                 change["repairs"] = false.into();
                 change["stagedRevert"] = false.into();
+                change["series"] = Value::Null;
                 change["edited"] =
                     json!({ "by": actor, "timestamp": now, "entries": edits::replaced(&before, &change) });
                 change["reviewed"] = false.into();
@@ -268,6 +269,7 @@ impl Writing<'_> {
             "comments": [], "reverts": reverted.map(|it| &it["id"]),
             "repairs": draft.rollout.is_none() && reverted.is_some_and(|it| self.accepts_revert(it).is_some()),
             "stagedRevert": reverted.is_some() && draft.rollout.is_some(),
+            "series": self.logged().filter(|_| reverted.is_none()).map(|logged| logged.series()),
         });
         self.write_draft(&mut change, draft, reverted.and_then(revision))?;
         Ok(Expected { status: 201, ..self.store(change, "change.create", None, &Value::Null) })
@@ -405,6 +407,7 @@ impl Writing<'_> {
         let ops = self.state.published(change, changes::ops(change), &self.now());
         let ops = self.with_secret_overrides(change, ops)?;
         self.write_entries(change, &ops, true)?;
+        self.state.note_series(first, &change["series"]);
         if is_in(change, &["scheduled"]) {
             self.state.credit(first, text(&change["author"]));
         }

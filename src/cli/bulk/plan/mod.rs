@@ -5,13 +5,13 @@
 //! | here | options, and all steps for `promote`, `revert`, `rollback --to` and `namespaces delete` |
 //! | `consent.rs` | whether a write goes on despite its warnings |
 //! | `notes.rs` | warnings and problems as text |
-//! | `revisions.rs` | what the recent changes tell about the revisions of a revert |
+//! | `revisions.rs` | what the recent changes tell about a revision that a key may not read |
 //! | `show.rs` | the steps as a diff, as rows and as JSON |
 //! | `write.rs` | checks, progress, signals, and errors that say how far a plan got |
 
 pub(crate) mod consent;
 pub(crate) mod notes;
-pub(crate) mod revisions;
+mod revisions;
 pub(crate) mod show;
 pub(crate) mod write;
 

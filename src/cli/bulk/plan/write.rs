@@ -102,7 +102,7 @@ pub(crate) async fn execute<'a>(
                 (signals::interrupted(signal), false)
             }
             (Some(Err(Refused::Entries(error))), None) if error.is_rollout_required() => {
-                tell(roll_out(client, plan, &mut execution, purpose).await?);
+                tell(roll_out(plan, &mut execution, purpose).await?);
                 continue;
             }
             (Some(Err(refused)), _) => {
@@ -127,13 +127,9 @@ pub(crate) async fn execute<'a>(
 }
 
 /// Takes the next transaction through its stages.
-async fn roll_out(
-    client: &Client,
-    plan: &Plan,
-    execution: &mut Execution<'_>,
-    purpose: Purpose<'_>,
-) -> Result<Event, Failure> {
+async fn roll_out(plan: &Plan, execution: &mut Execution<'_>, purpose: Purpose<'_>) -> Result<Event, Failure> {
     let txn = execution.pending_transaction().expect("a refused transaction is still pending");
+    let client = execution.client();
     let written = match purpose {
         Purpose::NewValues => staged::write(client, txn, None).await.map(|written| written.response()),
         Purpose::Rollback { reason } => Revert::of_plan(plan, txn).write(client, reason).await,

@@ -32,7 +32,7 @@ impl<V: View> Transition<'_, V> {
             let lacks_approvals = is_direct && Policies::above(self.view, [&namespace])?.approvals() > 0;
             let skipped = if lacks_approvals { "approvals" } else { "stages" };
             let detail = Some(format!("changed without {skipped}: {}", Vec::from_iter(sources).join(", ")));
-            self.notes = Notes { override_reason: Some(reason.clone()), detail, change: None };
+            self.notes = Notes { override_reason: Some(reason.clone()), detail, ..Notes::default() };
             self.record(ChangeDetails::bare(Policy::KIND.action("policy.override"), Some(&namespace), None));
         }
         Ok(())

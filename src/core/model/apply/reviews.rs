@@ -139,6 +139,7 @@ impl<V: View> Transition<'_, V> {
                 let (base, change) = (self.base_of(draft, None)?, &mut subject.change);
                 self.may_name_plan(draft, plan.as_ref().and_then(Option::as_ref))?;
                 change.edits += 1;
+                change.series = None;
                 let plan = plan.unwrap_or(change.rollout.plan.take());
                 change.digest = ChangeRequest::digest_of(draft, &base, change.edits, plan.as_ref());
                 change.approvals.clear();
@@ -343,6 +344,7 @@ impl<V: View> Transition<'_, V> {
             waits_for: None,
             plain: declared_plain(self.view, &self.command.write)?,
             parties: Parties::default(),
+            series: if reverted.is_none() { self.command.write.series() } else { None },
         };
         change.ask_for_outcomes(min_outcomes);
         self.record_writer(&mut change)?;
@@ -442,6 +444,7 @@ impl<V: View> Transition<'_, V> {
             ops = granted(self.kept_secrets(&ops, source)?)?.into_owned().into();
         }
         self.credit_author(change)?;
+        self.series = change.series;
         self.perform(&ops)?;
         unless(self.use_quotas(Quotas::Enforced)?)?;
         if self.is_revert(change)? {

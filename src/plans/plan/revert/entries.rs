@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use confman_core::base::LogId;
+use confman_core::model::Content;
 use confman_core::wire::{AuditEvent, Entry, PlanNote};
 
-use super::{Revert, general_note, writes_entry};
+use super::{Revert, writes_entry};
 use crate::plan::make::Source;
 use crate::plan::nesting::Nesting;
 use crate::plan::state::{State, Stored};
-use crate::plan::{Step, Wanted, goals, kind, note};
+use crate::plan::{Step, Wanted, general_note, goals, kind, note};
 
 /// What the revisions did, by namespace and key.
 #[derive(Default)]
@@ -134,13 +135,17 @@ impl Writes {
     async fn versions<S: Source>(&self, source: &S, state: &State) -> Result<Vec<Versions<'_>>, S::Error> {
         let mut all = Vec::new();
         for (namespace, keys) in &self.0 {
-            let mut past = Past { namespace, keys, states: BTreeMap::new() };
+            let oldest = keys.values().filter_map(|write| write.before).min().unwrap_or_default();
+            let mut past = Past { namespace, keys, oldest, states: BTreeMap::new() };
             for (key, write) in keys {
                 let now = state.own(namespace, key).cloned();
                 let mut versions =
                     Versions { namespace, key, write, before: None, after: None, now, is_restored: false };
                 if let Some(before) = write.before {
-                    versions.before = past.entry(source, key, before).await?;
+                    versions.before = match past.oldest_if_replaced(source, key, write).await? {
+                        Some(entry) => Some(entry),
+                        None => past.entry(source, key, before).await?,
+                    };
                 }
                 if write.digest.is_some() && versions.now.is_some() && !versions.is_latest() {
                     versions.after = past.entry(source, key, write.last).await?;
@@ -156,19 +161,40 @@ impl Writes {
 struct Past<'a> {
     namespace: &'a str,
     keys: &'a BTreeMap<String, Write>,
+    /// The first state that it needs.
+    oldest: LogId,
     states: BTreeMap<LogId, Stored>,
 }
 
 impl Past<'_> {
+    /// The entry in the oldest state, if the write has replaced exactly that. So the revert of an import reads the
+    /// namespace once, and not once for each transaction.
+    async fn oldest_if_replaced<S: Source>(
+        &mut self,
+        source: &S,
+        key: &str,
+        write: &Write,
+    ) -> Result<Option<Entry>, S::Error> {
+        let entry = self.entry(source, key, self.oldest).await?;
+        let is_replaced = |entry: &Entry| !entry.secret && Some(digest(entry)) == write.digest_before;
+        Ok(entry.filter(|entry| write.before == Some(self.oldest) || is_replaced(entry)))
+    }
+
     async fn entry<S: Source>(&mut self, source: &S, key: &str, at: LogId) -> Result<Option<Entry>, S::Error> {
         if let Some(stored) = self.states.get_mut(&at) {
             return Ok(stored.entries.remove(key));
         }
         let mut listed = source.entries(self.namespace, &at.to_string(), false).await?;
-        let is_needed = |write: &Write| write.before == Some(at) || write.last == at;
+        let is_needed = |write: &Write| at == self.oldest || write.before == Some(at) || write.last == at;
         listed.entries.retain(|entry| self.keys.get(&entry.key).is_some_and(is_needed));
         Ok(self.states.entry(at).or_insert(listed.into()).entries.remove(key))
     }
+}
+
+/// The digest of a plain entry in the audit log.
+fn digest(entry: &Entry) -> String {
+    let labels = entry.labels.clone().and_then(|labels| labels.try_into().ok());
+    Content { labels, ..Content::new(entry.value.as_str(), entry.value_type.into()) }.digest().to_string()
 }
 
 const ERASED: &str = "its earlier value was erased";

@@ -86,6 +86,10 @@ impl Source for Model {
         Ok(Events::default())
     }
 
+    async fn series(&self, _: &AuditEvent) -> Result<Vec<LogId>, Forbidden> {
+        Ok(Vec::new())
+    }
+
     async fn live_since(&self, _: &str) -> Result<Option<LogId>, Forbidden> {
         Ok(None)
     }

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use confman_core::base::limits::limits;
-use confman_core::base::{GroupId, Level};
+use confman_core::base::{GroupId, Level, RequestId};
 use confman_core::config::FollowerWrites;
-use confman_core::model::{Applied, IdempotencyKey, Namespace, Op, Outcome};
+use confman_core::model::{Applied, IdempotencyKey, Namespace, Op, Outcome, SeriesId};
 use confman_core::wire::Slug;
 pub(crate) use confman_service::features::Intent;
 use confman_service::features::{Caller, Credentials, Submission, SubmitError, WriteSummary};
@@ -26,6 +26,7 @@ use crate::http::rest::quotas;
 
 pub(super) const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 const X_CONFMAN_ROLLOUT: &str = "x-confman-rollout";
+const X_CONFMAN_SERIES: &str = "x-confman-series";
 
 /// The parameters of every write of the replicated state.
 pub(crate) const PARAMETERS: &[Parameter] = &[
@@ -43,6 +44,13 @@ pub(crate) const ROLLOUT: Parameter = in_header(
     X_CONFMAN_ROLLOUT,
     || serde_json::json!({ "type": "string", "enum": ["default"] }),
     "Treat the default stages of policies like required ones, if instances can be canaries. The commands send it.",
+);
+
+pub(crate) const SERIES: Parameter = in_header(
+    X_CONFMAN_SERIES,
+    || serde_json::json!({ "type": "string", "pattern": "^[!-~]{1,128}$" }),
+    "A name for several writes that belong together, chosen by the client. Use a new one for each run of a job. The \
+     writes of one principal with that name share the id `series`, and one revert takes back all of them.",
 );
 
 pub(crate) const DRY_RUN: Parameter = in_query(
@@ -145,6 +153,7 @@ pub(crate) fn submission(
     let mut submission = submission.map_err(|missing| caller.forbidden(&missing))?;
     submission.condition = conditional::of_write(headers)?;
     clearance(context, &mut submission)?;
+    submission.series = series(headers, caller)?;
     submission.uses_default_stages = uses_default_stages(headers)?;
     (submission.idempotency_key, submission.session) = (idempotency_key(headers)?, session::given(headers)?);
     Ok(submission)
@@ -234,6 +243,15 @@ fn uses_default_stages(headers: &HeaderMap) -> Result<bool, Problem> {
         return Err(Problem::invalid("invalid X-Confman-Rollout: expected default"));
     }
     Ok(headers.contains_key(X_CONFMAN_ROLLOUT))
+}
+
+fn series(headers: &HeaderMap, caller: &Caller) -> Result<Option<SeriesId>, Problem> {
+    let mut given = headers.get_all(X_CONFMAN_SERIES).iter();
+    let Some(value) = given.next() else { return Ok(None) };
+    match (value.to_str().ok().and_then(RequestId::parse), given.next()) {
+        (Some(name), None) => Ok(Some(SeriesId::of(&caller.principal, name.as_str()))),
+        _ => Err(Problem::invalid("invalid X-Confman-Series: expected one name of 1 to 128 visible ASCII characters")),
+    }
 }
 
 /// Parses the idempotency key. It may be in quotes, as in the IETF draft. They are not part of the key.

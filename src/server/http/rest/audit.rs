@@ -4,7 +4,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use confman_core::base::GroupId;
 use confman_core::host::Work;
-use confman_core::model::{Namespace, Role};
+use confman_core::model::{Namespace, Role, SeriesId};
 use confman_core::wire::{AuditBreak, AuditList, AuditVerification, GroupChain, Slug};
 use confman_service::replica::{Recipient, Verification};
 use confman_service::routing::EventFilter;
@@ -23,6 +23,11 @@ const KEY: Parameter = in_query("key", forms::text, "Only keys that contain this
 const ACTION: Parameter =
     in_query("action", forms::text, "Only this action, like `config.set`, or all of a kind, like `config`.");
 const OVERRIDE: Parameter = in_query("override", forms::flag, "Only writes with which an admin has skipped approvals.");
+const SERIES: Parameter = in_query(
+    "series",
+    || serde_json::json!({ "type": "string", "pattern": "^[0-9a-f]{16}$" }),
+    "Only the events of this series.",
+);
 const SINCE: Parameter = in_query("since", || forms::reference("Time"), "Only events at or after this time.");
 const UNTIL: Parameter = in_query("until", || forms::reference("Time"), "Only events at or before this time.");
 const PAGE: &str = "A page. With filters, it can be short or empty although more follow.";
@@ -32,7 +37,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         id: "listAudit",
         summary: "List all events",
         description: "Those of all namespaces that the key may read. Newest first, the same on every node. Values are shown as long as history has them.",
-        parameters: &[LIMIT, CURSOR, ACTOR, KEY, ACTION, OVERRIDE, SINCE, UNTIL],
+        parameters: &[LIMIT, CURSOR, ACTOR, KEY, ACTION, OVERRIDE, SERIES, SINCE, UNTIL],
         answers: &[answer(200, PAGE, &[json::<AuditList>()])],
         problems: &[Slug::InvalidCursor],
         spans_groups: true,
@@ -65,6 +70,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             KEY,
             ACTION,
             OVERRIDE,
+            SERIES,
             SINCE,
             UNTIL,
         ],
@@ -151,7 +157,9 @@ async fn page(state: HttpState, call: Call, namespace: Option<Namespace>) -> Res
 
 fn filter(query: &Query) -> Result<EventFilter, Problem> {
     let part = |parameter: Parameter| query.get(parameter.name).unwrap_or_default().to_lowercase();
+    let series = query.get(SERIES.name).map(str::parse::<SeriesId>).transpose();
     Ok(EventFilter {
+        series: series.map_err(|error| Problem::invalid(error.to_string()))?,
         is_effective: query.is_true("effective")?,
         actor: part(ACTOR),
         key: part(KEY),

@@ -30,7 +30,7 @@ use crate::http::openapi::forms::{self, one_of};
 use crate::http::request::admit::Call;
 use crate::http::request::body;
 use crate::http::request::query::{CURSOR, LIMIT, Query};
-use crate::http::request::write::{DRY_RUN, Intent, OVERRIDE, ROLLOUT, execute, note, on_follower, submission};
+use crate::http::request::write::{DRY_RUN, Intent, OVERRIDE, ROLLOUT, SERIES, execute, note, on_follower, submission};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 
@@ -87,7 +87,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         id: "createChange",
         summary: "Propose a change",
         description: "Stores a transaction with a reason, and records the revisions of its entries. No entry changes.",
-        parameters: &[txn::DUPLICATES, DRY_RUN, ROLLOUT],
+        parameters: &[txn::DUPLICATES, DRY_RUN, ROLLOUT, SERIES],
         body: &[json::<DraftRequest>()],
         answers: &[CREATED.with(&[shape::ETAG])],
         has_etag: false,

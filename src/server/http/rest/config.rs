@@ -17,7 +17,7 @@ use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, JSON, Parameter, answer, in_query, json, reads, text, writes};
 use crate::http::openapi::forms::{self, one_of};
 use crate::http::request::admit::Call;
-use crate::http::request::write::{DRY_RUN, Intent, OVERRIDE, ROLLOUT, write, write_values};
+use crate::http::request::write::{DRY_RUN, Intent, OVERRIDE, ROLLOUT, SERIES, write, write_values};
 use crate::http::request::{accept, body, conditional};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
@@ -75,7 +75,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             answer(200, "The entry existed, and was set.", &[json::<FullEntry>()]),
             answer(201, "The entry did not exist, and was created.", &[json::<FullEntry>()]),
         ],
-        parameters: &[DRY_RUN, OVERRIDE, ROLLOUT],
+        parameters: &[DRY_RUN, OVERRIDE, ROLLOUT, SERIES],
         problems: &[
             Slug::InvalidValue,
             Slug::QuotaExceeded,
@@ -92,7 +92,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         description: "The namespace remains, even without entries.",
         has_etag: true,
         answers: &[answer(204, "The entry was deleted.", &[])],
-        parameters: &[DRY_RUN, OVERRIDE, ROLLOUT],
+        parameters: &[DRY_RUN, OVERRIDE, ROLLOUT, SERIES],
         problems: &[Slug::NotFound, Slug::ChangeRequired],
         ..writes("DELETE", ENTRY, Access::Namespace(Role::Writer), |s, c| Box::pin(delete(s, c)))
     },

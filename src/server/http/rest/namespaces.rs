@@ -14,7 +14,7 @@ use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json,
 use crate::http::openapi::forms;
 use crate::http::request::admit::Call;
 use crate::http::request::query::{CURSOR, LIMIT};
-use crate::http::request::write::{DRY_RUN, OVERRIDE, ROLLOUT, write, write_checked};
+use crate::http::request::write::{DRY_RUN, OVERRIDE, ROLLOUT, SERIES, write, write_checked};
 use crate::http::request::{body, conditional, session};
 use crate::http::response::problem::Problem;
 use crate::http::response::{denial, shape};
@@ -53,7 +53,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         summary: "Create a namespace, or set its description, owner and parents",
         description: "Entries do not change. Changing the parents requires admin on the namespace, reader on all new \
                       ancestors, and `override` where a policy wants approvals.",
-        parameters: &[DRY_RUN, OVERRIDE, ROLLOUT],
+        parameters: &[DRY_RUN, OVERRIDE, ROLLOUT, SERIES],
         problems: &[Slug::InheritanceConflict, Slug::ChangeRequired, Slug::SchemaViolation, Slug::DifferentGroups],
         has_etag: true,
         body: &[json::<NamespaceSettings>()],

@@ -17,7 +17,7 @@ use crate::http::openapi::forms;
 use crate::http::request::admit::Call;
 use crate::http::request::body;
 use crate::http::request::query::{CURSOR, LIMIT, Query};
-use crate::http::request::write::{DRY_RUN, OVERRIDE, ROLLOUT, write};
+use crate::http::request::write::{DRY_RUN, OVERRIDE, ROLLOUT, SERIES, write};
 use crate::http::response::problem::{self, Problem};
 use crate::http::response::shape;
 
@@ -48,7 +48,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             answer(201, "The entry did not exist, and was created.", &[json::<FullEntry>()]),
             answer(204, "The entry was deleted, as it was by that revision.", &[]),
         ],
-        parameters: &[DRY_RUN, OVERRIDE, ROLLOUT],
+        parameters: &[DRY_RUN, OVERRIDE, ROLLOUT, SERIES],
         problems: &[
             Slug::NotFound,
             Slug::Compacted,

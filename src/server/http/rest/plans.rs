@@ -33,6 +33,8 @@ use crate::http::response::shape;
 
 limits! {
     FURTHER_REVISIONS_MAX: usize = 100;
+    /// The revisions of a series that one revert takes back.
+    SERIES_REVISIONS_MAX: usize = 10_000;
     /// The number of plans that a node makes at the same time. Each has all its entries in memory.
     pub(crate) PLANS_MAX: usize = 2;
     /// How long a request waits for its turn.
@@ -98,7 +100,11 @@ async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     if let Some(revert) = &request.revert {
         let revision = reverted_revision(&request, revert)?;
         if revert.events_only {
-            let plan = wire::Plan { written: Some(reader.events_of(revision).await?), ..wire::Plan::default() };
+            let mut written = reader.events_of(revision).await?;
+            if let (true, Some(event)) = (revert.series, written.events.iter().find(|event| event.series.is_some())) {
+                written.series = series_of(&reader, event).await?.iter().map(LogId::to_string).collect();
+            }
+            let plan = wire::Plan { written: Some(written), ..wire::Plan::default() };
             return Ok(shape::json(StatusCode::OK, None, &plan));
         }
     }
@@ -164,6 +170,16 @@ fn reverted_revision(request: &PlanRequest, revert: &PlanRevert) -> Result<LogId
     revert.revision.parse().map_err(|_| Problem::invalid("`revision` is one revision, like 5:42"))
 }
 
+async fn series_of(reader: &Reader<'_>, event: &wire::AuditEvent) -> Result<Vec<LogId>, Problem> {
+    let max = SERIES_REVISIONS_MAX.get();
+    let revisions = reader.series_of(event, max + 1).await?;
+    if revisions.len() > max {
+        let detail = format!("the series of {} has more than {max} revisions: revert them in parts", event.revision);
+        return Err(Problem::new(Slug::PayloadTooLarge, detail));
+    }
+    Ok(revisions)
+}
+
 fn not_one_goal() -> Problem {
     Problem::invalid(format!("send one of file, edits, promote, rollback, revert, parents and check, like {EXAMPLE}"))
 }
@@ -189,6 +205,7 @@ fn goal(request: PlanRequest) -> Result<Result<Goal, Unreadable>, Problem> {
         return Ok(Ok(Goal::Revert(Revert {
             revisions: also.into_iter().chain([reverted_revision(&request, revert)?]).collect(),
             within: request.namespace,
+            includes_series: revert.series,
             includes_secrets: revert.secrets,
             by_revision: revert.by_revision,
             ..Revert::default()
@@ -406,7 +423,15 @@ impl Source for Node<'_> {
 
     async fn events(&self, revision: LogId) -> Result<Events, Problem> {
         let found = self.reader.events_of(revision).await?;
+        // Only a series can have any number of revisions.
+        if found.events.iter().any(|event| event.series.is_some()) {
+            self.spend(found.events.len(), 0)?;
+        }
         Ok(Events { readable: found.events, is_incomplete: found.incomplete })
+    }
+
+    async fn series(&self, event: &wire::AuditEvent) -> Result<Vec<LogId>, Problem> {
+        series_of(&self.reader, event).await
     }
 
     async fn live_since(&self, change: &str) -> Result<Option<LogId>, Problem> {

@@ -14,7 +14,7 @@ use crate::http::openapi::forms;
 use crate::http::request::admit::Call;
 use crate::http::request::body;
 use crate::http::request::query::Query;
-use crate::http::request::write::{DRY_RUN, Intent, OVERRIDE, ROLLOUT, write_values};
+use crate::http::request::write::{DRY_RUN, Intent, OVERRIDE, ROLLOUT, SERIES, write_values};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 
@@ -31,7 +31,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
                   different key, and up to 512 comparisons. A namespace that does not exist is created, as when an \
                   entry is set. Deleting an entry that does not exist changes nothing, and does not prevent the other \
                   changes.",
-    parameters: &[DUPLICATES, DRY_RUN, OVERRIDE, ROLLOUT],
+    parameters: &[DUPLICATES, DRY_RUN, OVERRIDE, ROLLOUT, SERIES],
     body: &[json::<TxnRequest>()],
     answers: &[answer(200, "The changes were applied.", &[json::<TxnAnswer>()])],
     problems: &[

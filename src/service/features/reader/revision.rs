@@ -6,6 +6,7 @@ use confman_core::wire::{AuditEvent, PlanEvents};
 
 use super::{Reader, Refusal};
 use crate::features::repairs::{EarlierValue, Repairs};
+use crate::routing::series::SeriesQuery;
 
 impl Reader<'_> {
     /// The events of a revision, without values. If the client may read none, it looks like an unknown one.
@@ -22,6 +23,13 @@ impl Reader<'_> {
         }
         found.incomplete &= !found.events.is_empty();
         Ok(found)
+    }
+
+    /// The revisions of the series of an event that the client has read, oldest first. It may not be able to read all of
+    /// them. Each group gives up to `limit`.
+    pub async fn series_of(&self, event: &AuditEvent, limit: usize) -> Result<Vec<LogId>, Refusal> {
+        let Some(series) = event.series.as_ref().and_then(|text| text.parse().ok()) else { return Ok(Vec::new()) };
+        self.confirmed(self.services.audit.revisions_of(SeriesQuery { series, limit }, &self.wanted).await)
     }
 
     /// The revision that was read, and what each entry got at its revision, for a draft that restores them. Secrets are

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use confman_core::base::LogId;
+use confman_core::base::limits::limits;
 use confman_core::host::StoreError;
 use confman_core::model::{Grants, Key, Namespace, Role};
 use serde::{Deserialize, Serialize};
@@ -17,6 +18,11 @@ use super::walk::{States, Visit};
 use crate::rollouts::Evidence;
 use crate::routing::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 
+limits! {
+    /// How many revisions of a series are searched for secrets. The revert itself stops at any others.
+    SERIES_REVISIONS_MAX: usize = 100;
+}
+
 /// Requests what the history says about some failures.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct ExplainFailures {
@@ -24,7 +30,7 @@ pub(crate) struct ExplainFailures {
     pub(super) failures: Vec<Evidence>,
 }
 
-/// One problem. A failure that is mended is in none.
+/// One problem.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Explanation {
     /// The indexes of its failures. The other fields are those of the first one.
@@ -58,12 +64,10 @@ impl ExplainFailures {
         let mut by_write = BTreeMap::<_, Joined>::new();
         for (n, evidence) in self.failures.iter().enumerate() {
             let suspects = Suspects::find(Reached::new(&mut writes, &evidence.followed)?, evidence)?;
-            if suspects.is_mended(evidence) {
-                continue;
-            }
+            let is_mended = suspects.is_mended(evidence);
             let last = suspects.shown().first().map(|visit| visit.place).ok_or(n);
             let certainty = (suspects.culprit(evidence).is_some(), suspects.last_before(evidence).is_some());
-            let joined = by_write.entry((evidence.kind, last)).or_default();
+            let joined = by_write.entry((evidence.kind, last, is_mended)).or_default();
             joined.failures.push(n);
             if joined.best.as_ref().is_none_or(|(best, _)| certainty > *best) {
                 joined.failures.rotate_right(1);
@@ -76,6 +80,10 @@ impl ExplainFailures {
     fn explanation(&self, states: &States, Joined { failures, best }: Joined) -> Result<Explanation, StoreError> {
         let (_, suspects) = best.expect("a problem has a failure");
         let evidence = &self.failures[failures[0]];
+        // The instances are still down, and no write is left to take back.
+        if suspects.is_mended(evidence) {
+            return Ok(Explanation { failures, ..Explanation::default() });
+        }
         let followed = &evidence.followed;
         let scope = Scope::only(&states.own, &followed.namespace, followed.is_effective || followed.resolves)?;
         let mut writes = Vec::<FullRow>::new();
@@ -99,11 +107,15 @@ impl ExplainFailures {
     fn advice(&self, states: &States, visits: &[&Visit]) -> Result<Option<Advice>, StoreError> {
         let view = &states.own;
         let revisions: Vec<_> = visits.iter().map(|visit| visit.place.revision).collect();
-        if view.floor().is_some_and(|floor| revisions.iter().any(|revision| revision.index <= floor.index)) {
+        let mut all: BTreeSet<_> = revisions.iter().copied().collect();
+        if let Some(series) = visits.last().and_then(|visit| visit.series()) {
+            all.extend(states.revisions_of(series, SERIES_REVISIONS_MAX.get())?);
+        }
+        if view.floor().is_some_and(|floor| all.iter().any(|revision| revision.index <= floor.index)) {
             return Ok(None);
         }
         let mut secrets = BTreeSet::new();
-        for revision in &revisions {
+        for revision in &all {
             for event in states.writes_of(*revision)? {
                 if let (Some(namespace), Some(key)) = (event.namespace, event.key)
                     && view.owns(&namespace)

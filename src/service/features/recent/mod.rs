@@ -214,8 +214,8 @@ impl Recent {
     }
 
     async fn share(&self, group: GroupId, wanted: &Wanted, query: RecentQuery) -> Result<RecentShare, ReadError> {
-        let (reverts, share) = self.ask(group, wanted, RecentWithReverts { query }).await?;
-        Ok(share.with_reverts(reverts))
+        let (links, share) = self.ask(group, wanted, RecentWithReverts { query }).await?;
+        Ok(share.with_links(links))
     }
 
     async fn ask<R: Rpc<Response: DeserializeOwned>>(

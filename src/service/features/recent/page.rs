@@ -10,7 +10,7 @@ use confman_core::wire::RecentRevision;
 use serde::{Deserialize, Serialize};
 
 use super::changes::{self, ChangeProblem};
-use super::row::Row;
+use super::row::{Links, Row};
 use super::scope::Scope;
 use super::walk::{Place, States, Walk};
 use crate::routing::lists::fitting;
@@ -37,7 +37,7 @@ pub(crate) struct RecentShare {
     end: Option<Place>,
 }
 
-/// Requests a share, and the revision that each of its rows reverts.
+/// Requests a share, and the links of each of its rows.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct RecentWithReverts {
     pub(super) query: RecentQuery,
@@ -45,22 +45,22 @@ pub(crate) struct RecentWithReverts {
 
 impl Rpc for RecentWithReverts {
     const KIND: RpcKind = RpcKind::RecentWithReverts;
-    type Response = (Vec<Option<LogId>>, RecentShare);
+    type Response = (Vec<Links>, RecentShare);
 
     async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
         let now = on.groups.host().clock.wall();
         let read = move |states: &States| {
             let share = self.query.read(states, now)?;
-            Ok(Encoded::new(&(share.rows.iter().map(|row| row.reverts).collect(), share)))
+            Ok(Encoded::new(&(share.rows.iter().map(|row| row.links).collect(), share)))
         };
         States::read(&on, read).await
     }
 }
 
 impl RecentShare {
-    pub(super) fn with_reverts(mut self, reverts: Vec<Option<LogId>>) -> RecentShare {
-        for (row, reverts) in self.rows.iter_mut().zip(reverts) {
-            row.reverts = reverts;
+    pub(super) fn with_links(mut self, links: Vec<Links>) -> RecentShare {
+        for (row, links) in self.rows.iter_mut().zip(links) {
+            row.links = links;
         }
         self
     }

@@ -25,12 +25,16 @@ pub(super) fn show(explanation: Explanation, all: &[Failure]) -> RecentProblem {
     let noun = if instances == 1 { "instance" } else { "instances" };
     let place = if failures.len() > 1 { format!(" in {} namespaces", failures.len()) } else { String::new() };
     let mut parts = vec![format!("{failing} of {instances} {noun}{place} {verb}")];
+    if explanation.writes.is_empty() && failures.iter().all(|failure| failure.is_down) {
+        parts[0] += if failing == 1 { ", and has not come back" } else { ", and have not come back" };
+    }
     parts.extend_from_slice(details);
 
     let mut others: Vec<_> =
         failures[1..].iter().map(|failure| failure.evidence.followed.namespace.to_string()).collect();
     others.sort_unstable();
     let writes: Vec<_> = explanation.writes.into_iter().map(|row| Row::from(row).show(None)).collect();
+    let is_of_series = writes.first().is_some_and(|write| write.series.is_some());
     RecentProblem {
         kind: kind.to_owned(),
         namespace: evidence.followed.namespace.to_string(),
@@ -42,7 +46,7 @@ pub(super) fn show(explanation: Explanation, all: &[Failure]) -> RecentProblem {
         failing: Some(failing),
         healthy: Some(sum(|failure| failure.healthy)),
         writes,
-        revert: explanation.advice.map(revert),
+        revert: explanation.advice.map(|advice| revert(advice, is_of_series)),
         keys: Vec::new(),
     }
 }
@@ -61,10 +65,10 @@ pub(super) fn of_restarts(keys: Vec<String>, Restarts { namespaces, waiting, ins
     }
 }
 
-fn revert(Advice { revisions, has_secrets, secrets }: Advice) -> RecentRevert {
+fn revert(Advice { revisions, has_secrets, secrets }: Advice, series: bool) -> RecentRevert {
     let mut names = Vec::new();
     for (namespace, key) in secrets {
         names.push(EntryName { namespace: namespace.to_string(), key: key.to_string() });
     }
-    RecentRevert { revisions: revisions.iter().map(LogId::to_string).collect(), has_secrets, secrets: names }
+    RecentRevert { revisions: revisions.iter().map(LogId::to_string).collect(), series, has_secrets, secrets: names }
 }

@@ -2,11 +2,12 @@
 //!
 //! Hundreds of namespaces can fail on one write to their base, so the writes of each namespace are read only once.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::base::limits::limits;
 use confman_core::host::StoreError;
-use confman_core::model::{AuditEvent, KeyState, Namespace};
+use confman_core::model::mentions::mentioned_keys;
+use confman_core::model::{AuditEvent, Key, KeyState, Namespace};
 
 use super::scope::{Scope, writes_entry};
 use super::walk::{Place, States, Visit, Walk};
@@ -14,6 +15,8 @@ use crate::rollouts::Followed;
 
 limits! {
     REVISIONS_AT_ONCE: usize = 8;
+    /// How many references of a rejected value are followed.
+    REFERENCES_MAX: usize = 1000;
 }
 
 /// The newest revisions of each namespace, without what it inherits.
@@ -66,6 +69,27 @@ impl<'a, 'w> Reached<'a, 'w> {
             sources.truncate(1);
         }
         Ok(Reached { writes, followed, sources })
+    }
+
+    /// A key, and those from which the instances resolved its value after a revision. They need not exist.
+    pub fn sources_of(&self, key: &str, after: Place) -> Result<BTreeSet<Key>, StoreError> {
+        let view = &self.writes.states.own;
+        let mut unread: Vec<_> = Key::parse(key).into_iter().collect();
+        let mut keys: BTreeSet<_> = unread.iter().cloned().collect();
+        if !self.followed.resolves {
+            return Ok(keys);
+        }
+        let at = view.floor().map_or(after.revision.index, |floor| floor.index.max(after.revision.index));
+        let Some(lineage) = view.lineage(&self.followed.namespace, Some(at))? else { return Ok(keys) };
+        while let Some(key) = unread.pop() {
+            let Some(entry) = view.read_effective_entry(&lineage, &key)? else { continue };
+            for target in mentioned_keys(&entry.content.value).flat_map(Key::parse) {
+                if keys.len() <= REFERENCES_MAX.get() && keys.insert(target.clone()) {
+                    unread.push(target);
+                }
+            }
+        }
+        Ok(keys)
     }
 
     /// The next revision, with those of its events that have changed the values of the selection. It may have none.

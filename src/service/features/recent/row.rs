@@ -1,12 +1,11 @@
 //! Summarizes the visible events of a revision. These types are sent between nodes, so the order of their fields is fixed.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
+use confman_core::base::LogId;
 use confman_core::base::limits::limits;
-use confman_core::base::{LogId, WallTime};
 use confman_core::host::StoreError;
-use confman_core::model::{AuditEvent, ChangeRequest, Grants, Key, KeyState, Namespace, Resource, View};
+use confman_core::model::{AuditEvent, ChangeRequest, Grants, Key, KeyState, Namespace, Resource, SeriesId, View};
 use confman_core::wire::{RecentDiff, RecentRevision};
 use confman_storage::apply::model_view;
 use confman_storage::keys::StateView;
@@ -18,9 +17,6 @@ use super::walk::{Place, Visit};
 
 limits! {
     DIFFS_MAX: usize = 5;
-    /// The transactions of an import have at least this many entries, and follow each other within this time.
-    IMPORT_ENTRIES_MIN: u64 = 20;
-    IMPORT_PAUSE_MAX: Duration = Duration::from_secs(10);
 }
 
 /// See [`RecentRevision`].
@@ -38,7 +34,42 @@ pub(crate) struct Row {
     is_revertible: bool,
     /// [`FullRow`] encodes this field.
     #[serde(skip)]
-    pub(super) reverts: Option<LogId>,
+    pub(super) links: Links,
+}
+
+/// What connects a revision with others.
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+#[serde(from = "LinksForm", into = "LinksForm")]
+pub(crate) struct Links {
+    reverts: Option<LogId>,
+    series: Option<SeriesId>,
+}
+
+/// The first two variants have the bytes of an optional revision, which a node of format level 6 reads.
+#[derive(Serialize, Deserialize)]
+enum LinksForm {
+    Neither,
+    Reverts(LogId),
+    InSeries(Option<LogId>, SeriesId),
+}
+
+impl From<Links> for LinksForm {
+    fn from(Links { reverts, series }: Links) -> LinksForm {
+        match series {
+            Some(series) => LinksForm::InSeries(reverts, series),
+            None => reverts.map_or(LinksForm::Neither, LinksForm::Reverts),
+        }
+    }
+}
+
+impl From<LinksForm> for Links {
+    fn from(form: LinksForm) -> Links {
+        match form {
+            LinksForm::Neither => Links::default(),
+            LinksForm::Reverts(revision) => Links { reverts: Some(revision), series: None },
+            LinksForm::InSeries(reverts, series) => Links { reverts, series: Some(series) },
+        }
+    }
 }
 
 /// See [`RecentDiff`].
@@ -58,7 +89,7 @@ struct RowDiff {
 #[derive(Serialize, Deserialize)]
 pub(crate) struct FullRow {
     row: Row,
-    reverts: Option<LogId>,
+    links: Links,
 }
 
 impl FullRow {
@@ -69,41 +100,14 @@ impl FullRow {
 
 impl From<Row> for FullRow {
     fn from(row: Row) -> FullRow {
-        FullRow { reverts: row.reverts, row }
+        FullRow { links: row.links, row }
     }
 }
 
 impl From<FullRow> for Row {
-    fn from(FullRow { row, reverts }: FullRow) -> Row {
-        Row { reverts, ..row }
+    fn from(FullRow { row, links }: FullRow) -> Row {
+        Row { links, ..row }
     }
-}
-
-/// What tells whether a revision is a part of an import.
-pub(super) struct Outline<'a> {
-    time: WallTime,
-    actor: &'a str,
-    is_bulk: bool,
-}
-
-impl<'a> From<&'a Row> for Outline<'a> {
-    fn from(row: &'a Row) -> Outline<'a> {
-        let is_bulk = row.change.is_none() && row.count >= IMPORT_ENTRIES_MIN.get();
-        Outline { time: row.place.time, actor: &row.actor, is_bulk }
-    }
-}
-
-impl<'a> From<&'a Visit> for Outline<'a> {
-    fn from(Visit { place, events }: &'a Visit) -> Outline<'a> {
-        let is_direct = events[0].notes.as_ref().is_none_or(|notes| notes.change.is_none());
-        let is_bulk = is_direct && events.len() as u64 >= IMPORT_ENTRIES_MIN.get();
-        Outline { time: place.time, actor: &events[0].actor, is_bulk }
-    }
-}
-
-pub(super) fn are_of_one_import(older: Outline<'_>, newer: Outline<'_>) -> bool {
-    let is_close = newer.time <= older.time.after(IMPORT_PAUSE_MAX.get());
-    older.is_bulk && newer.is_bulk && is_close && older.actor == newer.actor
 }
 
 impl Row {
@@ -125,7 +129,7 @@ impl Row {
             count: events.len() as u64,
             diffs: diffs.collect::<Result<_, _>>()?,
             is_revertible: has_values || (is_kept && first.is_of_parents()),
-            reverts: if has_values { reverted(view, events)? } else { None },
+            links: Links { reverts: if has_values { reverted(view, events)? } else { None }, series: notes.series },
         };
         if let Some(id) = &row.change
             && let Some(record) = model_view(view).resource(ChangeRequest::KIND.byte, id)?
@@ -152,7 +156,7 @@ impl Row {
         self.diffs.sort_by_key(|diff| diff.n);
         self.diffs.truncate(DIFFS_MAX.get());
         self.is_revertible &= other.is_revertible;
-        self.reverts.take_if(|own| Some(*own) != other.reverts);
+        self.links.reverts.take_if(|own| Some(*own) != other.links.reverts);
     }
 
     /// `newer` is the row before it on the page.
@@ -164,13 +168,15 @@ impl Row {
             author: self.author.clone(),
             change: self.change.clone(),
             reason: self.reason.clone(),
-            reverts: self.reverts.map(|revision| revision.to_string()),
+            reverts: self.links.reverts.map(|revision| revision.to_string()),
             override_reason: self.override_reason.clone(),
             namespaces: self.namespaces.iter().map(Namespace::to_string).collect(),
             count: self.count,
             diffs: self.diffs.iter().map(RowDiff::show).collect(),
             revertible: self.is_revertible,
-            continues: newer.is_some_and(|newer| are_of_one_import(self.into(), newer.into())),
+            series: self.links.series.map(|series| series.to_string()),
+            continues: self.links.series.is_some()
+                && newer.is_some_and(|newer| newer.links.series == self.links.series),
         }
     }
 }

@@ -1,13 +1,13 @@
 //! The writes that can have made instances fail: those after their last good values, and before the failure.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use confman_core::base::limits::limits;
 use confman_core::host::StoreError;
-use confman_core::model::{AuditEvent, Digest};
+use confman_core::model::{AuditEvent, Digest, Key};
 
 use super::reached::Reached;
-use super::row::are_of_one_import;
 use super::walk::{Place, Visit};
 use crate::rollouts::Evidence;
 
@@ -35,6 +35,7 @@ impl Suspects {
     pub fn find(mut reached: Reached<'_, '_>, evidence: &Evidence) -> Result<Suspects, StoreError> {
         let mut found = Suspects { later: Vec::new(), earlier: Vec::new(), suspects: Vec::new(), is_complete: false };
         let mut writes = 0;
+        let mut keys = BTreeSet::new();
         for _ in 0..REVISIONS_MAX.get() {
             let Some(visit) = reached.step()? else {
                 found.is_complete = true;
@@ -53,8 +54,11 @@ impl Suspects {
                 found.earlier.extend(found.earlier.is_empty().then_some(visit));
                 break;
             }
+            if let (Some(rejected), []) = (&evidence.key, &found.earlier[..]) {
+                keys = reached.sources_of(rejected, visit.place)?;
+            }
             writes += usize::from(!found.earlier.last().is_some_and(|newer| continues(&visit, newer)));
-            let has_key = may_change_key(evidence, &visit);
+            let has_key = may_change(&keys, &visit);
             found.suspects.push(found.earlier.len());
             found.earlier.push(visit);
             let has_enough = match evidence.key {
@@ -65,8 +69,8 @@ impl Suspects {
                 break;
             }
         }
-        if found.earlier[..found.suspects.len()].iter().any(|visit| may_change_key(evidence, visit)) {
-            found.suspects.retain(|n| may_change_key(evidence, &found.earlier[*n]));
+        if found.earlier[..found.suspects.len()].iter().any(|visit| may_change(&keys, visit)) {
+            found.suspects.retain(|n| may_change(&keys, &found.earlier[*n]));
         }
         Ok(found)
     }
@@ -123,7 +127,9 @@ impl Suspects {
         let is_part = |visit: &Visit| parts.iter().any(|part| part.place == visit.place);
         let touches = |visit: &&Visit| !is_part(visit) && visit.events.iter().any(|event| has_entry(&changed, event));
         let mut all: Vec<_> = newer.filter(touches).collect();
-        if all.iter().flat_map(|fix| &fix.events).any(|event| !has_entry(&own, event)) {
+        let writes_more =
+            |fix: &&Visit| fix.series().is_some() || fix.events.iter().any(|event| !has_entry(&own, event));
+        if all.iter().any(writes_more) {
             return None;
         }
         all.extend(parts);
@@ -166,13 +172,12 @@ fn has_worked(evidence: &Evidence, place: Place) -> bool {
 }
 
 /// New parents can change any key.
-fn may_change_key(evidence: &Evidence, visit: &Visit) -> bool {
-    let Some(key) = &evidence.key else { return false };
-    visit.events.iter().any(|event| event.key.as_ref().is_none_or(|own| own.as_str() == key))
+fn may_change(keys: &BTreeSet<Key>, visit: &Visit) -> bool {
+    !keys.is_empty() && visit.events.iter().any(|event| event.key.as_ref().is_none_or(|key| keys.contains(key)))
 }
 
 fn continues(older: &Visit, newer: &Visit) -> bool {
-    are_of_one_import(older.into(), newer.into())
+    older.series().is_some() && older.series() == newer.series()
 }
 
 fn is_same_entry(one: &AuditEvent, other: &AuditEvent) -> bool {

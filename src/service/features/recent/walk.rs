@@ -10,7 +10,7 @@ use std::time::Duration;
 use confman_core::base::limits::limits;
 use confman_core::base::{LogId, LogIndex, WallTime};
 use confman_core::host::{StoreError, Work};
-use confman_core::model::{AuditEvent, EventId, Namespace};
+use confman_core::model::{AuditEvent, EventId, Namespace, SeriesId};
 use confman_storage::keys::{AuditedRevisions, StateView};
 use serde::{Deserialize, Serialize};
 
@@ -56,6 +56,15 @@ impl States {
         Ok(found.ok_or(ReadError::Overloaded)??)
     }
 
+    /// The first revisions of a series in the log of this group, and in that of group 0.
+    pub(super) fn revisions_of(&self, series: SeriesId, limit: usize) -> Result<Vec<LogId>, StoreError> {
+        let mut revisions = self.main.revisions_of(series, limit)?;
+        if self.own.group() != self.main.group() {
+            revisions.extend(self.own.revisions_of(series, limit)?);
+        }
+        Ok(revisions)
+    }
+
     /// The events of all entries that a revision has written, also of those that a split has taken to other groups.
     pub fn writes_of(&self, revision: LogId) -> Result<Vec<AuditEvent>, StoreError> {
         let log = if revision.group() == self.own.group() { &self.own } else { &self.main };
@@ -70,6 +79,12 @@ impl States {
 pub(super) struct Visit {
     pub place: Place,
     pub events: Vec<AuditEvent>,
+}
+
+impl Visit {
+    pub fn series(&self) -> Option<SeriesId> {
+        self.events.first()?.series()
+    }
 }
 
 pub(super) struct Walk<'a> {

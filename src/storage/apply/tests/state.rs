@@ -77,6 +77,10 @@ fn describe(key: &[u8], value: &[u8]) -> String {
             let (namespace, (index, n)) = audit::decode_namespace_key(GROUP, key).unwrap();
             format!("audit of {namespace} {index} {n}")
         }
+        Space::Series => {
+            let (id, revision) = crate::keys::series::decode(GROUP, key, value).unwrap();
+            format!("series {id} has {revision}")
+        }
         Space::Dedup => {
             let (principal, name) = dedup::decode_key(GROUP, key).unwrap();
             let receipt = dedup::decode_receipt(value).unwrap();

@@ -199,6 +199,10 @@ fn row_comes_back((key, value): &Row) {
             let Ok((namespace, at)) = keys::audit::decode_namespace_key(GROUP, key) else { return };
             assert_eq!(keys::audit::namespace_key(GROUP, &namespace, at), key);
         }
+        Some(Space::Series) => {
+            let Ok((series, revision)) = keys::series::decode(GROUP, key, value) else { return };
+            assert_eq!(keys::series::row(GROUP, series, revision).0, key);
+        }
         Some(Space::ApiKeys) => {
             let Ok(name) = keys::api_keys::decode_key(GROUP, key) else { return };
             assert_eq!(keys::api_keys::key(GROUP, &name), key);

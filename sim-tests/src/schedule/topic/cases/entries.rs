@@ -20,6 +20,7 @@ pub(super) const CASES: &[Topic] = &[
             "set+label set|delete|txn askRevert set askRevert askRevert revertRevision askRevert askRevert",
             "set set+sealed askRevert askRevert revertRevision erase askRevert askRevert diff+masked list+past+masked delete",
             "propose+small publish askRevert askRevert revertRevision askRevert",
+            "set+series txn+series askRevert propose+small+series publish askRevert recent revertRevision recent",
             "revokeKey createKey askRevert txn askRevert+ownKey askRevert+ownKey inherit askRevert",
         ],
     ),
