@@ -11,9 +11,10 @@ import { Track } from "../rollout/track";
 import { Button, Checkbox, Field } from "../ui/controls";
 import { Dialog } from "../ui/dialog";
 import { Notice, count } from "../ui/layout";
-import { Failure, Loading, messageOf, useAction, useLoad } from "../ui/load";
+import { Failure, Loading, messageOf, useLoad } from "../ui/load";
 import { toast } from "../ui/toast";
 import { forgetUnsent, useUnsent } from "../ui/unsent";
+import { useSave } from "./action";
 import {
   checkChange,
   checkOverride,
@@ -118,7 +119,7 @@ export function SaveDialog(props: Props): VNode {
   // Required stages make a revert a change, which is published in the same step.
   const revertsAtOnce = isRevert && mayRepair && proposes;
   const { terms, problem, fields } = termsIn(form, requiredStages);
-  const action = useAction();
+  const action = useSave();
   /** A second click continues with the same key, unless the cluster has refused the request. */
   const progress = useMemo(() => ({ done: 0, key: randomId() }), [plan]);
   const noticeConflict = (error: unknown): never => {
@@ -189,7 +190,8 @@ export function SaveDialog(props: Props): VNode {
       if (error instanceof ApiError && !error.isTemporary) progress.key = randomId();
       if (requirementOf(error)) check.reload();
       if (progress.done > 0) toast(`${progress.done} of ${transactions.length} transactions were saved.`);
-      noticeConflict(error);
+      if (!onConflict || slugOf(error) !== "precondition-failed") throw error;
+      return onConflict();
     }
     if (change && isStarted) await publish(change, mayRepair);
     else if (unseen.length > 0) toast(`Saved, but ${unseen.join("; ")}.`);

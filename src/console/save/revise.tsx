@@ -9,9 +9,10 @@ import type { Change } from "../screens/changes/steps";
 import { Button, Field } from "../ui/controls";
 import { Dialog } from "../ui/dialog";
 import { count, Notice } from "../ui/layout";
-import { Failure, Loading, useAction, useLoad } from "../ui/load";
+import { Failure, Loading, useLoad } from "../ui/load";
 import { toast } from "../ui/toast";
 import { forgetUnsent, useUnsent } from "../ui/unsent";
+import { useSave } from "./action";
 import { checkChange, slugOf } from "./check";
 import type { Saved } from "./dialog";
 import { Diffs } from "./diff";
@@ -75,7 +76,7 @@ export function Revise(props: Props): VNode {
   const formName = `${change.id} ${change.reason}`;
   const form = useUnsent(formName, { reason: change.reason });
   const { reason } = form.values;
-  const action = useAction();
+  const action = useSave();
   const check = useLoad(
     async (signal) => {
       if (!plan) return undefined;

@@ -6,6 +6,7 @@ import { pathOf, randomId, request, type Schemas } from "../../api/client";
 import { descendantsOf } from "../../api/environments";
 import { lacks } from "../../api/me";
 import { reloadNamespaces } from "../../api/namespaces";
+import { useSave } from "../../save/action";
 import { requirementOf } from "../../save/check";
 import { type Saved, SaveEdits } from "../../save/dialog";
 import { own } from "../../save/edit";
@@ -13,7 +14,7 @@ import { keysText } from "../../save/notes";
 import { Button, Field, useForm } from "../../ui/controls";
 import { Dialog } from "../../ui/dialog";
 import { count, Notice } from "../../ui/layout";
-import { Failure, useAction } from "../../ui/load";
+import { Failure } from "../../ui/load";
 import { go, link } from "../../ui/route";
 import { toast } from "../../ui/toast";
 import type { Drafts } from "./drafts";
@@ -31,7 +32,7 @@ export function DeleteNamespace({ details, entries, drafts, needsChange, onClose
   const { path: namespace, parents } = details;
   const { values, bind } = useForm({ name: "", override: "" });
   const [isPreviewing, setPreviewing] = useState(false);
-  const { run, busy, error } = useAction();
+  const { run, busy, error } = useSave();
   const edits = [...entries.values()].filter(own).map((before) => ({ namespace, key: before.key, before }));
   const descendants = descendantsOf(namespace);
   const obstacle =
@@ -40,7 +41,7 @@ export function DeleteNamespace({ details, entries, drafts, needsChange, onClose
       : parents && lacks("admin", namespace);
   const remove = async (override = values.override.trim()): Promise<void> => {
     await request("DELETE", pathOf("namespaces", namespace), { query: { override }, idempotencyKey: randomId() });
-    drafts.clear();
+    drafts.forget(drafts.unsaved.values());
     toast(`Deleted ${namespace}.`);
     go(link("start"));
     await reloadNamespaces();

@@ -27,7 +27,8 @@ export interface Drafts {
   put: (edits: Omit<Edit, "namespace">[]) => void;
   /** Removes drafts, and the other half of each rename. */
   drop: (keys: string[]) => void;
-  clear: () => void;
+  /** Removes these drafts of `unsaved`. Those that were edited again since then remain. */
+  forget: (edits: Iterable<Edit>) => void;
 }
 
 /** The entry that a further edit of the row is based on. */
@@ -77,7 +78,12 @@ export function draftsOf(namespace: string, change?: { id: string; edits: Map<st
     const renames = [...all.values()].flatMap(({ key, renamedTo }) => (renamedTo ? [[key, renamedTo]] : []));
     put([keys, ...renames.filter((pair) => pair.some((key) => keys.includes(key)))].flat().map((key) => ({ key })));
   };
-  return { all, unsaved, areStored, put, drop, clear: () => keep(scope, new Map()) };
+  const forget: Drafts["forget"] = (edits) => {
+    const next = new Map(keptIn(scope).edits);
+    for (const edit of edits) if (next.get(edit.key) === edit) next.delete(edit.key);
+    keep(scope, next);
+  };
+  return { all, unsaved, areStored, put, drop, forget };
 }
 
 /** Bases the drafts on what others have saved since. Those that remain outdated are conflicts. */

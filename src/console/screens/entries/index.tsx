@@ -107,7 +107,8 @@ function NamespaceEntries({ namespace, change, reloadChange }: Props): VNode {
   const whyNot = whyNotWrite ?? isLoading;
   const comment = change?.comments.at(-1);
   const isFatal = !isComplete || (error instanceof ApiError && error.status === 403);
-  const close = (): void => setOpen(undefined);
+  // A request can end after its dialog was closed, and must not close the next one.
+  const close = (): void => setOpen((current) => (current === open ? undefined : current));
   const shared = { namespace, drafts, schemasOf: rules?.schemasOf ?? noSchemas, onClose: close };
   const saved = (result: Saved): void => {
     if (change || result.isStarted) return go(link("changes", { id: result.change }));

@@ -6,6 +6,7 @@ import { ApiError, get, pathOf, type Query, randomId, request, type Schemas } fr
 import { descendantsOf } from "../../api/environments";
 import { lacks, me } from "../../api/me";
 import { namespaceProblem, namespaces, reloadNamespaces } from "../../api/namespaces";
+import { useSave } from "../../save/action";
 import { requirementOf } from "../../save/check";
 import { TextDiff } from "../../save/diff";
 import { Notes } from "../../save/notes";
@@ -14,7 +15,7 @@ import { useStops } from "../../save/stops";
 import { Button, Field, useForm } from "../../ui/controls";
 import { Dialog } from "../../ui/dialog";
 import { count, Notice } from "../../ui/layout";
-import { Failure, useAction } from "../../ui/load";
+import { Failure } from "../../ui/load";
 import { Person } from "../../ui/person";
 import { link } from "../../ui/route";
 import { toast } from "../../ui/toast";
@@ -76,7 +77,7 @@ export function NamespaceDialog({ namespace, details, needsChange, onClose }: Pr
   // Only the fields that were typed in replace those of somebody who was faster.
   const [typed, setTyped] = useState<Partial<Values>>({});
   const reason = useForm({ override: "" });
-  const { run, busy, error } = useAction();
+  const { run, busy, error } = useSave();
   const stored = valuesOf(base.details);
   const values = { ...stored, ...typed };
   const bind = (name: keyof Values) => ({

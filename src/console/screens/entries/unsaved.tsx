@@ -62,7 +62,7 @@ export function Unsaved(props: Props): VNode {
     onClose: () => setPreviewing(false),
     onSaved: (result: Saved) => {
       setPreviewing(false);
-      drafts.clear();
+      drafts.forget(edits);
       props.onSaved(result);
     },
     onConflict: () => {
@@ -74,7 +74,7 @@ export function Unsaved(props: Props): VNode {
   const title = `Preview the edits of ${namespace}`;
   const discard = (): void => {
     if (!confirm(`Discard ${count(edits.length, "edit")}?`)) return;
-    drafts.clear();
+    drafts.forget(edits);
     if (!change) forgetUnsent(title);
   };
   const where = isNamed ? ` in ${namespace}` : "";
