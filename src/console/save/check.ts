@@ -9,6 +9,11 @@ export function slugOf(error: unknown): string {
   return error instanceof ApiError ? error.slug : "";
 }
 
+/** Whether somebody has changed what a request is conditional on. */
+export function isConflict(error: unknown): boolean {
+  return slugOf(error) === "precondition-failed";
+}
+
 /** Receives the warnings of a dry run. */
 export type Warn = (warnings: string[]) => void;
 

@@ -1,7 +1,7 @@
 // The one way in which the console writes entries.
 
 import type { ComponentChildren, VNode } from "preact";
-import { useMemo, useState } from "preact/hooks";
+import { useMemo, useRef, useState } from "preact/hooks";
 import { ApiError, randomId, request, type Schemas, send } from "../api/client";
 import { lacks } from "../api/me";
 import { reloadNamespaces } from "../api/namespaces";
@@ -14,12 +14,13 @@ import { Notice, count } from "../ui/layout";
 import { Failure, Loading, messageOf, useLoad } from "../ui/load";
 import { toast } from "../ui/toast";
 import { forgetUnsent, useUnsent } from "../ui/unsent";
-import { useSave } from "./action";
+import { afterPartialWrite, useSave } from "./action";
 import {
   checkChange,
   checkOverride,
   checkWrites,
   disarmedReverts,
+  isConflict,
   type Requirement,
   requirementOf,
   slugOf,
@@ -63,8 +64,10 @@ interface Props {
   options?: (plan: Plan) => ComponentChildren;
   onClose: () => void;
   onSaved: (result: Saved) => void;
-  /** An entry has changed since it was read. */
+  /** An entry has changed since it was read. By default, the dialog plans again. */
   onConflict?: () => void;
+  /** A transaction has failed after earlier ones have written these keys. */
+  onPartlySaved?: (keys: Set<string>) => void;
   /** The plan is the revert of this published change, and has nothing to save. */
   onRevertsChange?: (id: string) => Promise<void>;
 }
@@ -90,7 +93,7 @@ function byRevision({ revert, rollback, ...rest }: Wanted): Wanted {
 }
 
 export function SaveDialog(props: Props): VNode {
-  const { title, verb, wanted, choices, edits, options, onClose, onSaved, onConflict } = props;
+  const { title, verb, wanted, choices, edits, options, onClose, onSaved } = props;
   const [wantsOverride, setWantsOverride] = useState(false);
   /** Whether earlier secrets must return by their revisions: the user cannot read them, or they go into a change. */
   const [needsRevisions, setNeedsRevisions] = useState(false);
@@ -122,8 +125,23 @@ export function SaveDialog(props: Props): VNode {
   const action = useSave();
   /** A second click continues with the same key, unless the cluster has refused the request. */
   const progress = useMemo(() => ({ done: 0, key: randomId() }), [plan]);
+  /** Unlike `progress`, it includes earlier plans. */
+  const savedKeys = useRef(new Set<string>()).current;
+  const savedText = (): string => {
+    const total = new Set([...savedKeys, ...(shown?.steps ?? []).map(({ key }) => key)]).size;
+    return `Saved ${savedKeys.size.toLocaleString("en")} of ${count(total, "edit")}.`;
+  };
+  const onConflict = (): void => {
+    if (props.onConflict) props.onConflict();
+    else {
+      toast("Somebody has changed these entries. Check the new preview.");
+      planning.reload();
+    }
+    // This replaces a toast that says that nothing was saved.
+    if (savedKeys.size > 0) toast(`${savedText()} Then somebody changed another entry. Check the remaining edits.`);
+  };
   const noticeConflict = (error: unknown): never => {
-    if (slugOf(error) === "precondition-failed") onConflict?.();
+    if (isConflict(error)) onConflict();
     throw error;
   };
 
@@ -132,7 +150,7 @@ export function SaveDialog(props: Props): VNode {
       if (!plan) return undefined;
       if (plan.change && plan.problems.length === 0) return props.onRevertsChange?.(plan.change);
       if (edits && isOutrun(plan, edits)) {
-        onConflict?.();
+        onConflict();
         throw new Error("Somebody has changed these entries.");
       }
       const rest = plan.transactions.slice(progress.done);
@@ -185,13 +203,14 @@ export function SaveDialog(props: Props): VNode {
           unseen.push(...disarmedReverts(reply).filter((warning) => !disarmed.includes(warning)));
         }
         Object.assign(progress, { done: progress.done + 1, key: randomId() });
+        for (const op of txn.ops) savedKeys.add("set" in op ? op.set.key : op.delete.key);
       }
     } catch (error) {
       if (error instanceof ApiError && !error.isTemporary) progress.key = randomId();
       if (requirementOf(error)) check.reload();
-      if (progress.done > 0) toast(`${progress.done} of ${transactions.length} transactions were saved.`);
-      if (!onConflict || slugOf(error) !== "precondition-failed") throw error;
-      return onConflict();
+      if (savedKeys.size > 0) props.onPartlySaved?.(savedKeys);
+      if (isConflict(error)) return onConflict();
+      throw savedKeys.size > 0 ? afterPartialWrite(savedText(), error) : error;
     }
     if (change && isStarted) await publish(change, mayRepair);
     else if (unseen.length > 0) toast(`Saved, but ${unseen.join("; ")}.`);

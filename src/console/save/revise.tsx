@@ -13,7 +13,7 @@ import { Failure, Loading, useLoad } from "../ui/load";
 import { toast } from "../ui/toast";
 import { forgetUnsent, useUnsent } from "../ui/unsent";
 import { useSave } from "./action";
-import { checkChange, slugOf } from "./check";
+import { checkChange, isConflict } from "./check";
 import type { Saved } from "./dialog";
 import { Diffs } from "./diff";
 import type { Edit } from "./edit";
@@ -99,7 +99,7 @@ export function Revise(props: Props): VNode {
         idempotencyKey: randomId(),
       });
     } catch (error) {
-      if (slugOf(error) === "precondition-failed") return onConflict();
+      if (isConflict(error)) return onConflict();
       throw error;
     }
     forgetUnsent(formName);

@@ -6,8 +6,8 @@ import { pathOf, randomId, request, type Schemas } from "../../api/client";
 import { descendantsOf } from "../../api/environments";
 import { lacks } from "../../api/me";
 import { reloadNamespaces } from "../../api/namespaces";
-import { useSave } from "../../save/action";
-import { requirementOf } from "../../save/check";
+import { afterPartialWrite, useSave } from "../../save/action";
+import { isConflict, requirementOf } from "../../save/check";
 import { type Saved, SaveEdits } from "../../save/dialog";
 import { own } from "../../save/edit";
 import { keysText } from "../../save/notes";
@@ -29,7 +29,7 @@ interface Props {
 }
 
 export function DeleteNamespace({ details, entries, drafts, needsChange, onClose }: Props): VNode {
-  const { path: namespace, parents } = details;
+  const [{ path: namespace, parents, revision }] = useState(details);
   const { values, bind } = useForm({ name: "", override: "" });
   const [isPreviewing, setPreviewing] = useState(false);
   const { run, busy, error } = useSave();
@@ -40,20 +40,32 @@ export function DeleteNamespace({ details, entries, drafts, needsChange, onClose
       ? `It is inherited by ${keysText(descendants)}. Change their parents first.`
       : parents && lacks("admin", namespace);
   const remove = async (override = values.override.trim()): Promise<void> => {
-    await request("DELETE", pathOf("namespaces", namespace), { query: { override }, idempotencyKey: randomId() });
+    const options = { query: { override }, headers: { "If-Match": `"${revision}"` }, idempotencyKey: randomId() };
+    await request("DELETE", pathOf("namespaces", namespace), options).catch((error: unknown) => {
+      if (!isConflict(error)) throw error;
+      throw new Error(`Somebody has changed the settings of ${namespace}. Close this dialog, and check them.`);
+    });
     drafts.forget(drafts.unsaved.values());
     toast(`Deleted ${namespace}.`);
     go(link("start"));
-    await reloadNamespaces();
+    // If this fails, the next poll removes it from the tree.
+    reloadNamespaces().catch(() => undefined);
   };
   const emptied = ({ change, override }: Saved): void => {
     setPreviewing(false);
-    if (!change) return run(() => remove(override));
+    const fail = (error: unknown): never => {
+      throw afterPartialWrite("Deleted the entries of the preview.", error);
+    };
+    if (!change) return run(() => remove(override).catch(fail));
     toast("This change deletes the entries. Delete the empty namespace once it is published.");
     go(link("changes", { id: change }));
   };
   if (isPreviewing) {
     const back = (): void => setPreviewing(false);
+    const outrun = (): void => {
+      back();
+      toast("Somebody has changed an entry. Nothing was deleted. Preview the deletion again.");
+    };
     return (
       <SaveEdits
         title={`Delete ${namespace}`}
@@ -61,6 +73,7 @@ export function DeleteNamespace({ details, entries, drafts, needsChange, onClose
         {...{ namespace, edits }}
         onClose={back}
         onSaved={emptied}
+        onConflict={outrun}
       />
     );
   }

@@ -109,6 +109,10 @@ function NamespaceEntries({ namespace, change, reloadChange }: Props): VNode {
   const isFatal = !isComplete || (error instanceof ApiError && error.status === 403);
   // A request can end after its dialog was closed, and must not close the next one.
   const close = (): void => setOpen((current) => (current === open ? undefined : current));
+  const closeAndReload = (): void => {
+    close();
+    details.reload();
+  };
   const shared = { namespace, drafts, schemasOf: rules?.schemasOf ?? noSchemas, onClose: close };
   const saved = (result: Saved): void => {
     if (change || result.isStarted) return go(link("changes", { id: result.change }));
@@ -240,6 +244,7 @@ function NamespaceEntries({ namespace, change, reloadChange }: Props): VNode {
               details={details.data}
               entries={entries}
               needsChange={Boolean(rules?.approvals || rules?.requiresStages)}
+              onClose={closeAndReload}
             />
           )}
         </>
@@ -249,10 +254,7 @@ function NamespaceEntries({ namespace, change, reloadChange }: Props): VNode {
           namespace={namespace}
           details={details.data ?? null}
           needsChange={Boolean(rules?.approvals || rules?.requiresStages)}
-          onClose={() => {
-            close();
-            details.reload();
-          }}
+          onClose={closeAndReload}
         />
       )}
     </Screen>

@@ -71,6 +71,7 @@ export function Unsaved(props: Props): VNode {
       props.reload();
     },
   };
+  const forgetSaved = (keys: Set<string>): void => drafts.forget(edits.filter(({ key }) => keys.has(key)));
   const title = `Preview the edits of ${namespace}`;
   const discard = (): void => {
     if (!confirm(`Discard ${count(edits.length, "edit")}?`)) return;
@@ -109,7 +110,7 @@ export function Unsaved(props: Props): VNode {
         (change ? (
           <Revise key={change.revision} change={change} {...preview} />
         ) : (
-          <SaveEdits title={title} {...preview} />
+          <SaveEdits title={title} onPartlySaved={forgetSaved} {...preview} />
         ))}
     </>
   );
