@@ -28,7 +28,7 @@ import {
 } from "./check";
 import { type Edit, own } from "./edit";
 import { keysText, Notes, Skipped, withNamespace } from "./notes";
-import { type Choices, isOutrun, type Note, type Plan, startOf, usePlan, type Wanted } from "./plan";
+import { type Choices, isOutrun, type Note, type Plan, type Planning, startOf, usePlan, type Wanted } from "./plan";
 import { Questions } from "./questions";
 import { Steps } from "./steps";
 import { useStops } from "./stops";
@@ -62,6 +62,8 @@ interface Props {
   edits?: Edit[];
   /** Shows the options of the plan. */
   options?: (plan: Plan) => ComponentChildren;
+  /** Keeps the choice to store a value as a secret. By default, it is kept with the unsent reason. */
+  onChoose?: Planning["choose"];
   onClose: () => void;
   onSaved: (result: Saved) => void;
   /** An entry has changed since it was read. By default, the dialog plans again. */
@@ -99,14 +101,23 @@ export function SaveDialog(props: Props): VNode {
   const [needsRevisions, setNeedsRevisions] = useState(false);
   const isByRevision = needsRevisions && !wantsOverride;
   const planned = useMemo(() => (isByRevision ? byRevision(wanted) : wanted), [wanted, isByRevision]);
-  const planning = usePlan(planned, choices, edits);
+  const isRevert = wanted.revert !== undefined;
+  const form = useUnsent(title, {
+    reason: isRevert ? title : "",
+    wantsChange: false,
+    skipsStages: false,
+    secretKeys: [] as string[],
+    ...NO_TERMS,
+  });
+  const { reason, skipsStages, secretKeys } = form.values;
+  const keepChoice: Planning["choose"] = (key, isSecret) =>
+    form.set({ secretKeys: isSecret ? [...secretKeys, key] : secretKeys.filter((other) => other !== key) });
+  const firstChoices = new Map([...secretKeys.map((key) => [key, true] as const), ...(choices ?? [])]);
+  const planning = usePlan(planned, firstChoices, edits, props.onChoose ?? keepChoice);
   const { plan, shown } = planning;
   const stops = useStops(shown?.warnings);
-  const isRevert = wanted.revert !== undefined;
   const repair = repairVerb(wanted);
   const namespaces = [...new Set(shown?.steps.map(({ namespace }) => namespace))];
-  const form = useUnsent(title, { reason: isRevert ? title : "", wantsChange: false, skipsStages: false, ...NO_TERMS });
-  const { reason, skipsStages } = form.values;
   const [requirement, setRequirement] = useState<Requirement>();
   const [requiredStages, setRequiredStages] = useState<Rollout>();
   const [defaultStages, setDefaultStages] = useState<Rollout>();

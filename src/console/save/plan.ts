@@ -160,8 +160,8 @@ export interface Planning {
   whyNot?: string;
 }
 
-/** A hook: plans again when `wanted` is another object, and after each choice. */
-export function usePlan(wanted: Wanted, initial: Choices = new Map(), edits?: Edit[]): Planning {
+/** A hook: plans again when `wanted` is another object, and after each choice. `onChoose` can keep a choice. */
+export function usePlan(wanted: Wanted, initial: Choices, edits?: Edit[], onChoose?: Planning["choose"]): Planning {
   const [cleaned, setCleaned] = useState(new Map<string, string>());
   const [answered, setAnswered] = useState(new Set<string>());
   const [choices, setChoices] = useState(initial);
@@ -172,7 +172,10 @@ export function usePlan(wanted: Wanted, initial: Choices = new Map(), edits?: Ed
   } = useLoad((signal) => planOf(wanted, choices, signal, cleaned), [wanted, choices, cleaned]);
   const shown = useRef<Plan | undefined>(undefined);
   if (plan || error !== undefined) shown.current = plan;
-  const choose = (key: string, isSecret: boolean): void => setChoices((old) => new Map(old).set(key, isSecret));
+  const choose: Planning["choose"] = (key, isSecret) => {
+    setChoices((old) => new Map(old).set(key, isSecret));
+    onChoose?.(key, isSecret);
+  };
   const strays = useMemo(() => (shown.current ? straysOf(shown.current, wanted, edits) : []), [shown.current]);
   const questions = strays.filter(([key]) => !answered.has(key));
   const answer: Planning["answer"] = (keys, answer) => {

@@ -18,7 +18,7 @@ import type { Saved } from "./dialog";
 import { Diffs } from "./diff";
 import type { Edit } from "./edit";
 import { keysText, Notes } from "./notes";
-import { isOutrun, type Plan, startOf, usePlan } from "./plan";
+import { isOutrun, type Plan, type Planning, startOf, usePlan } from "./plan";
 import { Questions } from "./questions";
 import { Steps } from "./steps";
 import { useStops } from "./stops";
@@ -58,6 +58,7 @@ interface Props {
   namespace: string;
   /** What differs from the change. An edit with neither side removes an operation. */
   edits: Edit[];
+  onChoose: Planning["choose"];
   onClose: () => void;
   onSaved: (result: Saved) => void;
   onConflict: () => void;
@@ -69,7 +70,7 @@ export function Revise(props: Props): VNode {
     const planned = props.edits.filter((it) => (it.before ?? it.after) && !isMasked(it));
     return { ...props, start: startOf(namespace, planned) };
   });
-  const planning = usePlan(start.wanted, start.choices, edits);
+  const planning = usePlan(start.wanted, start.choices, edits, props.onChoose);
   const { plan, shown } = planning;
   const stops = useStops(shown?.warnings);
   // A reason that somebody else has saved since replaces the unsent one.

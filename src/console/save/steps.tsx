@@ -11,17 +11,18 @@ import type { Planning, Step } from "./plan";
 /** Steps with warnings or a choice come first, because a long list shows only its start. */
 export function Steps({ of, showsNamespaces }: { of: Planning; showsNamespaces?: boolean }): VNode | null {
   if (!of.shown) return null;
-  const { steps, suspects } = of.shown;
+  const { steps, suspects, offers } = of.shown;
   const { byKey, others } = warningsByKey(of.shown);
   const itemOf = (step: Step): DiffItem => {
     const { key, before, after, deletes, reaches = [] } = step;
     const notes = (byKey.get(key) ?? []).filter(({ namespace }) => !namespace || namespace === step.namespace);
-    const footer = (notes.length > 0 || suspects.has(key)) && (
+    const isOffered = suspects.has(key) || (offers.has(key) && of.choices.has(key));
+    const footer = (notes.length > 0 || isOffered) && (
       <>
         {notes.map(({ message }) => (
           <Notice tone="warning">{messageOf(message)}</Notice>
         ))}
-        {suspects.has(key) && <Offer name={key} of={of} />}
+        {isOffered && <Offer name={key} of={of} />}
       </>
     );
     const note = (

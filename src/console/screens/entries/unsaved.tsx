@@ -59,6 +59,10 @@ export function Unsaved(props: Props): VNode {
   const preview = {
     namespace,
     edits,
+    onChoose: (key: string, secret: boolean) => {
+      const edit = drafts.unsaved.get(key);
+      if (edit?.after) drafts.put([{ ...edit, after: { ...edit.after, secret } }]);
+    },
     onClose: () => setPreviewing(false),
     onSaved: (result: Saved) => {
       setPreviewing(false);
