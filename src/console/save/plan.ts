@@ -24,9 +24,9 @@ const OFFERS = ["overrides-secret", "credential", "possible-credential"];
 /** The warnings that only the plan of a file has. */
 const OF_FILES = ["file", "round-trip", "layout", "changes-meaning"];
 
-/** Without a choice, the override of a secret becomes one, and so does a credential that a file adds. */
+/** Without a choice, the override of a secret becomes one, and so does a new credential in a file. */
 function isSecretByDefault({ before }: Step, { file }: Wanted, isCredential: boolean): boolean {
-  return before?.secret ?? (isCredential && file !== undefined && !own(before));
+  return before?.secret ?? (isCredential && file !== undefined);
 }
 
 function overridesSecret({ before, deletes }: Step): boolean {
