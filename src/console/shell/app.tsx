@@ -6,6 +6,7 @@ import { ApiError, get, type Schemas } from "../api/client";
 import { expired, signIn } from "../api/credential";
 import { me } from "../api/me";
 import { namespaces } from "../api/namespaces";
+import { forgetUnstored } from "../screens/entries/storage";
 import { Dialog } from "../ui/dialog";
 import { Loading, useLoad } from "../ui/load";
 import { mayLeave } from "../ui/route";
@@ -21,7 +22,10 @@ export function App({ error }: { error?: unknown }): VNode {
   const [principal, setPrincipal] = useState<string>();
   useLayoutEffect(() => {
     if (!caller.data) return;
-    if (caller.data.principal !== principal) namespaces.set(undefined);
+    if (caller.data.principal !== principal) {
+      namespaces.set(undefined);
+      forgetUnstored();
+    }
     me.set(caller.data);
     setPrincipal(caller.data.principal);
   }, [caller.data]);
@@ -43,7 +47,10 @@ export function App({ error }: { error?: unknown }): VNode {
       )}
       {principal !== undefined && isExpired && (
         <Dialog title="Sign in again">
-          <p>Your API key or token has expired, or was revoked. Your edits are kept.</p>
+          <p class="sign-in-again">
+            Your API key or token has expired, or was revoked. Your unsaved edits of entries are kept. Secrets, very
+            large edits and open forms are kept only with an API key of <code>{principal}</code>.
+          </p>
           <SignIn />
         </Dialog>
       )}

@@ -1,7 +1,7 @@
 // Where unsaved edits are kept. All are in memory, and those without secrets also in the session storage.
+// They belong to the tab, because the replacement of a revoked key usually has another principal.
 
 import { SCOPE } from "../../api/credential";
-import { me } from "../../api/me";
 import type { Edit } from "../../save/edit";
 import { guardTab } from "../../ui/route";
 import { Store } from "../../ui/store";
@@ -24,7 +24,7 @@ export function scopeOf(namespace: string, change?: { id: string }): string {
 }
 
 function nameOf(scope: string): string {
-  return `${SCOPE}draft ${scope} ${me.get().principal}`;
+  return `${SCOPE}draft ${scope}`;
 }
 
 export function keptIn(scope: string): Kept {
@@ -38,6 +38,11 @@ export function keep(scope: string, edits: Map<string, Edit>): void {
   const name = nameOf(scope);
   memory.set(name, { edits, areStored: store(name, edits) });
   version.set(version.get() + 1);
+}
+
+/** Leaves what a reload would leave. A draft can hold a secret that the next principal may not read. */
+export function forgetUnstored(): void {
+  memory.clear();
 }
 
 function restore(name: string): Map<string, Edit> {

@@ -2,6 +2,7 @@
 
 import type { VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { expired } from "../../api/credential";
 import { lacks } from "../../api/me";
 import { hasReferences } from "../../api/references";
 import { readSecret, whyNotReveal } from "../../api/secrets";
@@ -106,10 +107,11 @@ export function ValueCell(props: Props): VNode {
   return mask ? button(mask) : <Secret key={`${entry?.revision} ${stateOf(row)}`} row={row} button={button} />;
 }
 
-/** The plain text ends with the component, which is mounted anew for each revision. */
+/** The plain text ends with the sign-in, and with the component, which is mounted anew for each revision. */
 function Secret({ row: { key, entry, draft }, button }: { row: Row; button: (text: VNode) => VNode }): VNode {
   const [fetched, setFetched] = useState<string>();
   const { run, busy } = useAction();
+  useLayoutEffect(() => setFetched(undefined), [expired.use()]);
   const typed = draft?.after?.value;
   const text = fetched === undefined ? undefined : (typed ?? fetched);
   const toggle = (): void => {
