@@ -6,6 +6,7 @@ import { count, Notice } from "../ui/layout";
 import { messageOf } from "../ui/load";
 import { type DiffItem, Diffs } from "./diff";
 import { keysText, Notes, Offer, warningsByKey } from "./notes";
+import { leftBehindText, overridesLeftBehind } from "./overrides";
 import type { Planning, Step } from "./plan";
 
 /** Steps with warnings or a choice come first, because a long list shows only its start. */
@@ -13,9 +14,12 @@ export function Steps({ of, showsNamespaces }: { of: Planning; showsNamespaces?:
   if (!of.shown) return null;
   const { steps, suspects, offers } = of.shown;
   const { byKey, others } = warningsByKey(of.shown);
+  const leftBehind = overridesLeftBehind(steps);
   const itemOf = (step: Step): DiffItem => {
     const { key, before, after, deletes, reaches = [] } = step;
     const notes = (byKey.get(key) ?? []).filter(({ namespace }) => !namespace || namespace === step.namespace);
+    const overriders = leftBehind.get(step);
+    if (overriders) notes.push({ kind: "renamed-override", message: leftBehindText(overriders) });
     const isOffered = suspects.has(key) || (offers.has(key) && of.choices.has(key));
     const footer = (notes.length > 0 || isOffered) && (
       <>
