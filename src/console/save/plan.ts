@@ -138,10 +138,12 @@ export function choicesIn(contents: Iterable<readonly [string, Content | undefin
   return new Map([...contents].filter(([, content]) => content?.secret === false).map(([key]) => [key, false]));
 }
 
-/** Whether a step replaces another entry than the user has edited. */
+/** Whether a step replaces another entry than the user has edited, or a renamed entry no longer exists. */
 export function isOutrun({ steps }: Plan, edits: Edit[]): boolean {
   const seen = new Map(edits.map(({ key, before }) => [key, before?.revision]));
-  return steps.some(({ key, before }) => own(before)?.revision !== seen.get(key));
+  if (steps.some(({ key, before }) => own(before)?.revision !== seen.get(key))) return true;
+  const planned = new Set(steps.map(({ key }) => key));
+  return edits.some(({ key, before, renamedTo }) => before && renamedTo && !planned.has(key));
 }
 
 export interface Planning {

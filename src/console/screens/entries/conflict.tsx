@@ -24,20 +24,26 @@ interface Props {
 
 export function Conflict({ name, theirs, mine, renamedTo, onKeep, onTake }: Props): VNode {
   const after = mine && replacing(mine, theirs);
+  const hasDiff = Boolean(theirs ?? after);
   return (
     <div class="stack" role="group" aria-label={`Conflict in ${name}`}>
       <Notice tone="warning">
         <span class="save-say" role="alert">
-          {theirs ? [<Person principal={theirs.updatedBy} />, " has changed"] : "Somebody has deleted"}{" "}
-          <code>{name}</code> during your edit. The diff goes from their version to yours.
+          {theirs
+            ? [<Person principal={theirs.updatedBy} />, " has changed"]
+            : `Somebody has deleted${renamedTo ? " or renamed" : ""}`}{" "}
+          <code>{name}</code> during your edit.
+          {hasDiff && " The diff goes from their version to yours."}
           {after?.value?.includes("\n") && theirs?.value && " Yours includes their edits of other lines."}
+          {renamedTo && !theirs && ` Your rename would bring it back as ${renamedTo}.`}
           {renamedTo &&
+            theirs &&
             ` Your rename to ${renamedTo} has the old value. To keep the new one, take theirs and rename it again.`}
         </span>
         <Button onClick={onTake}>Take theirs</Button>
         <Button onClick={onKeep}>Keep mine</Button>
       </Notice>
-      <Diffs items={[{ key: name, before: theirs, after }]} />
+      {hasDiff && <Diffs items={[{ key: name, before: theirs, after }]} />}
     </div>
   );
 }

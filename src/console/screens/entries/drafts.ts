@@ -92,9 +92,11 @@ export function reconcile(drafts: Drafts, entries: EntryMap): void {
     const { key, before, after } = edit;
     const theirs = own(entries.get(key));
     if (!isOutdated(before, theirs)) return [];
+    const renamed = drafts.all.get(edit.renamedTo ?? "");
+    // The rename would bring back an entry that they have deleted, or have given another key.
+    if (!theirs && renamed && !own(entries.get(renamed.key))) return [];
     if (isSame(theirs, after)) return { key };
     // Their edit of a renamed key goes to the new one.
-    const renamed = drafts.all.get(edit.renamedTo ?? "");
     const { result, isClean } = merge(before, renamed?.after ?? after, theirs);
     const rebased = { ...edit, before: theirs };
     return isClean ? [rebased, { ...(renamed ?? rebased), after: result, isMerged: true }] : [];
