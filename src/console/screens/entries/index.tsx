@@ -113,7 +113,8 @@ function NamespaceEntries({ namespace, change, reloadChange }: Props): VNode {
     close();
     details.reload();
   };
-  const shared = { namespace, drafts, schemasOf: rules?.schemasOf ?? noSchemas, onClose: close };
+  const schemasOf = rules?.schemasOf ?? noSchemas;
+  const shared = { namespace, drafts, schemasOf, onClose: close };
   const saved = (result: Saved): void => {
     if (change || result.isStarted) return go(link("changes", { id: result.change }));
     setProposed(result.change);
@@ -214,7 +215,7 @@ function NamespaceEntries({ namespace, change, reloadChange }: Props): VNode {
           <Below namespace={namespace} />
         </Empty>
       ) : (
-        <EntryTable {...{ namespace, entries, rows, drafts, isComplete }} onOpen={setOpen} />
+        <EntryTable {...{ namespace, entries, rows, drafts, schemasOf, isComplete }} onOpen={setOpen} />
       )}
       {entries && isComplete && (
         <Unsaved

@@ -26,6 +26,7 @@ interface Props {
   entries: EntryMap;
   rows: Row[];
   drafts: Drafts;
+  schemasOf: (key: string) => unknown[];
   isComplete?: boolean;
   onOpen: (dialog: RowDialog) => void;
 }
@@ -37,7 +38,7 @@ function matches({ key, content }: Row, filter: string): boolean {
   return texts.some((text) => text.toLowerCase().includes(filter));
 }
 
-export function EntryTable({ namespace, entries, rows: all, drafts, isComplete, onOpen }: Props): VNode {
+export function EntryTable({ namespace, entries, rows: all, drafts, schemasOf, isComplete, onOpen }: Props): VNode {
   const { params } = route.use();
   const [filter, marked] = [params.get("filter")?.toLowerCase(), params.get("key")];
   const [editing, setEditing] = useState<string>();
@@ -64,6 +65,7 @@ export function EntryTable({ namespace, entries, rows: all, drafts, isComplete, 
         <ValueCell
           {...{ namespace, entries, row, drafts }}
           others={around(rows, at, 3).map(({ content }) => (content.secret ? undefined : content.value))}
+          schemas={schemasOf(row.key)}
           isEditing={row.key === editing}
           onEditing={(isEditing) => setEditing((old) => (isEditing ? row.key : old === row.key ? undefined : old))}
           onOpen={(entry) => onOpen({ entry })}

@@ -5,7 +5,6 @@ import { useLayoutEffect, useState } from "preact/hooks";
 import { descendantsOf } from "../../api/environments";
 import { lacks } from "../../api/me";
 import type { Rules } from "../../api/policies";
-import { loadEditor } from "../../editor/load";
 import { type Saved, SaveEdits } from "../../save/dialog";
 import type { Edit } from "../../save/edit";
 import { keysText } from "../../save/notes";
@@ -18,8 +17,8 @@ import { forgetUnsent } from "../../ui/unsent";
 import type { Change } from "../changes/steps";
 import { Conflicts } from "./conflict";
 import { type Drafts, isOutdated, reconcile } from "./drafts";
-import { valueProblem } from "./fields";
 import type { EntryMap } from "./live";
+import { problemOf } from "./problem";
 
 interface Props {
   namespace: string;
@@ -37,12 +36,9 @@ interface Props {
   reload: () => void;
 }
 
-/** The dry run of the preview has the last word. */
 async function firstProblem(edits: Edit[], rules?: Rules): Promise<string | undefined> {
   for (const { key, after } of edits) {
-    if (after?.value === undefined || after.secret) continue;
-    const schemas = rules?.schemasOf(key) ?? [];
-    const problem = valueProblem(after) ?? (schemas.length > 0 && (await loadEditor()).violationsOf(after, schemas)[0]);
+    const problem = await problemOf(after, rules?.schemasOf(key) ?? []);
     if (problem) return `${key}: ${problem}`;
   }
 }

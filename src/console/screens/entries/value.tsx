@@ -18,6 +18,7 @@ import { baseOf, type Drafts, type Row, stateOf } from "./drafts";
 import type { Opening } from "./entry";
 import { valueProblem, withValue } from "./fields";
 import type { EntryMap } from "./live";
+import { Problem } from "./problem";
 import { Resolved } from "./resolved";
 
 /** More characters do not fit into a row. */
@@ -58,6 +59,8 @@ interface Props {
   drafts: Drafts;
   /** The values to tell this one from. */
   others: Others;
+  /** Those of the key. */
+  schemas?: unknown[];
   /** Shown instead of a secret, which then cannot be revealed. */
   mask?: VNode;
   isEditing: boolean;
@@ -66,7 +69,7 @@ interface Props {
 }
 
 export function ValueCell(props: Props): VNode {
-  const { namespace, entries, row, others, mask, isEditing, onEditing, onOpen } = props;
+  const { namespace, entries, row, others, schemas = [], mask, isEditing, onEditing, onOpen } = props;
   const { entry, draft, content } = row;
   if (isEditing) return <InPlace {...props} />;
   const problem = draft?.after?.value === undefined ? undefined : valueProblem(draft.after);
@@ -99,6 +102,7 @@ export function ValueCell(props: Props): VNode {
       onFocus={() => void loadEditor().catch(() => undefined)}
     >
       {text}
+      {draft?.after && <Problem content={draft.after} schemas={schemas} />}
       {!draft && entry && hasReferences(entry) && <Resolved {...{ entry, entries }} />}
     </button>
   );
