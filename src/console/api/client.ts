@@ -128,7 +128,9 @@ async function attempt(method: string, path: string, options: Options): Promise<
     // A proxy has given up, or a node has given up on a dry run and describes it as a write.
     const isUnanswered = problem ? isRead && reply.status === 504 : [502, 504].includes(reply.status);
     if (isUnanswered) throw unanswered(isRead, reply.status);
-    throw new ApiError(problem?.detail ?? `The server responded with ${reply.status}.`, reply.status, problem);
+    // `cause` is the detail without its advice about headers, parameters and paths.
+    const message = problem?.cause ?? problem?.detail ?? `The server responded with ${reply.status}.`;
+    throw new ApiError(message, reply.status, problem);
   }
   if (!isRead) {
     const [session, version] = ["Session", "Version"].map((name) => reply.headers.get(`X-Confman-${name}`));
