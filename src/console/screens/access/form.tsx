@@ -1,12 +1,13 @@
 // Sets and deletes a grant of the cluster.
 
 import type { VNode } from "preact";
-import { ApiError, request, type Schemas, send } from "../../api/client";
+import type { Schemas } from "../../api/client";
 import { RightsFields, useRights } from "../../rights/fields";
 import { Field, useForm } from "../../ui/controls";
 import { Prompt } from "../../ui/prompt";
 import { toast } from "../../ui/toast";
 import { trimmed } from "../../ui/trimmed";
+import { sendIfUnchanged } from "../admin/condition";
 
 export type ClusterGrant = Schemas["ClusterGrant"];
 
@@ -34,13 +35,6 @@ export function holdersOf({ claim, value, issuer }: ClusterGrant): string {
 
 function grantPath(name: string): string {
   return `grants/${encodeURIComponent(name)}`;
-}
-
-/** Replaces the error of a failed precondition. */
-function explainConflict(message: string): (error: unknown) => never {
-  return (error) => {
-    throw error instanceof ApiError && error.status === 412 ? new Error(message) : error;
-  };
 }
 
 interface Props {
@@ -71,11 +65,7 @@ export function SetGrant({ of, onClose, onSaved }: Props): VNode {
     let expiresAt = of?.expiresAt;
     if (hours !== UNCHANGED) expiresAt = hours ? new Date(Date.now() + Number(hours) * HOUR_MS).toJSON() : undefined;
     const body = { issuer, claim: typed("claim"), value: typed("value"), ...granted.rights, expiresAt };
-    const headers: Record<string, string> = of ? { "If-Match": `"${of.revision}"` } : { "If-None-Match": "*" };
-    const conflict = of
-      ? "Somebody has changed this grant. Close this and edit it again."
-      : "A grant with this name exists already.";
-    const reply = await send("PUT", grantPath(name), { body, headers }).catch(explainConflict(conflict));
+    const reply = await sendIfUnchanged("PUT", grantPath(name), { seen: of, noun: "grant", body });
     const warning = reply.headers.get("X-Confman-Warning");
     if (!warning) toast(`Saved ${name}.`);
     onSaved(warning ? `Saved ${name}, but ${warning}.` : undefined);
@@ -117,7 +107,7 @@ export function SetGrant({ of, onClose, onSaved }: Props): VNode {
 
 export function DeleteGrant({ of, onClose }: { of: ClusterGrant; onClose: () => void }): VNode {
   const remove = async (): Promise<void> => {
-    await request("DELETE", grantPath(of.name));
+    await sendIfUnchanged("DELETE", grantPath(of.name), { seen: of, noun: "grant" });
     toast(`Deleted ${of.name}.`);
     onClose();
   };

@@ -74,8 +74,8 @@ export function HookDetail({ name }: { name: string }): VNode {
     setTested(await request<Delivery>("POST", `${hookPath(name)}/test`, { isRead: true, once: true }));
   };
   const { data } = hook;
-  const remove = (): void =>
-    setDialog(<DeleteHook name={name} onClose={close} onDeleted={() => go(link("hooks"), true)} />);
+  const remove = (of: Hook): void =>
+    setDialog(<DeleteHook of={of} onClose={close} onDeleted={() => go(link("hooks"), true)} />);
   const last = data && failureOf(data);
   const actions = data && [
     last && (
@@ -83,7 +83,7 @@ export function HookDetail({ name }: { name: string }): VNode {
         Skip…
       </Button>
     ),
-    <Button kind="danger" onClick={remove}>
+    <Button kind="danger" onClick={() => remove(data)}>
       Delete
     </Button>,
     <Button onClick={() => setDialog(<RotateSecret name={name} onClose={close} />)}>Rotate…</Button>,

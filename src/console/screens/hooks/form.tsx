@@ -1,11 +1,12 @@
 import type { VNode } from "preact";
-import { ApiError, request, type Schemas } from "../../api/client";
+import { request, type Schemas } from "../../api/client";
 import { lacks, me } from "../../api/me";
 import { namespaceProblem } from "../../api/namespaces";
 import { Checkbox, Field, NamespaceField, useForm } from "../../ui/controls";
 import { Prompt } from "../../ui/prompt";
 import { toast } from "../../ui/toast";
 import { trimmed } from "../../ui/trimmed";
+import { sendIfUnchanged } from "../admin/condition";
 import { type Hook, hookPath } from "./state";
 
 const FORMATS: [Schemas["HookFormat"], string][] = [
@@ -15,13 +16,11 @@ const FORMATS: [Schemas["HookFormat"], string][] = [
 
 interface Props {
   of?: Hook;
-  /** A new hook with one of these names would replace that hook. */
-  taken?: string[];
   onClose: () => void;
   onSaved: (hook: Hook) => void;
 }
 
-export function SetHook({ of, taken, onClose, onSaved }: Props): VNode {
+export function SetHook({ of, onClose, onSaved }: Props): VNode {
   const administered = lacks("admin", "") && me.get().grants.find(({ role }) => role === "admin")?.prefix;
   const initial = {
     name: of?.name ?? "",
@@ -37,16 +36,12 @@ export function SetHook({ of, taken, onClose, onSaved }: Props): VNode {
   const urlProblem = /[\s\p{Cf}]/u.test(url)
     ? "The URL has a space, a line break or an invisible character."
     : undefined;
-  const nameProblem = taken?.includes(name) ? "A hook with this name exists already." : undefined;
   const scopeProblem = (namespace ? namespaceProblem(namespace) : undefined) ?? lacks("admin", namespace);
   const save = async (): Promise<void> => {
     const actions = form.actions.split(/[\s,]+/).filter(Boolean);
     const body = { url, namespace: namespace || undefined, actions, format, effective, values };
-    const headers = of && { "If-Match": `"${of.revision}"` };
-    const hook = await request<Hook>("PUT", hookPath(name), { body, headers }).catch((error: unknown) => {
-      const isOutrun = error instanceof ApiError && error.status === 412;
-      throw isOutrun ? new Error("Somebody has changed this hook. Close this and edit it again.") : error;
-    });
+    const { text } = await sendIfUnchanged("PUT", hookPath(name), { seen: of, noun: "hook", body });
+    const hook = JSON.parse(text) as Hook;
     if (!hook.secret) toast(`Saved ${name}.`);
     onSaved(hook);
   };
@@ -56,10 +51,10 @@ export function SetHook({ of, taken, onClose, onSaved }: Props): VNode {
       action="Save hook"
       work={save}
       onClose={onClose}
-      whyNot={nameProblem ?? urlProblem ?? scopeProblem}
+      whyNot={urlProblem ?? scopeProblem}
       hasEdits={JSON.stringify(form) !== JSON.stringify(initial)}
     >
-      {!of && <Field label="Name" required autofocus problem={nameProblem} {...bind("name")} />}
+      {!of && <Field label="Name" required autofocus {...bind("name")} />}
       <Field
         label="URL"
         required
@@ -93,15 +88,15 @@ export function SetHook({ of, taken, onClose, onSaved }: Props): VNode {
   );
 }
 
-export function DeleteHook(props: { name: string; onClose: () => void; onDeleted: () => void }): VNode {
-  const { name, onClose, onDeleted } = props;
+export function DeleteHook(props: { of: Hook; onClose: () => void; onDeleted: () => void }): VNode {
+  const { of, onClose, onDeleted } = props;
   const remove = async (): Promise<void> => {
-    await request("DELETE", hookPath(name));
-    toast(`Deleted ${name}.`);
+    await sendIfUnchanged("DELETE", hookPath(of.name), { seen: of, noun: "hook" });
+    toast(`Deleted ${of.name}.`);
     onDeleted();
   };
   return (
-    <Prompt danger title={`Delete ${name}?`} action="Delete hook" work={remove} onClose={onClose}>
+    <Prompt danger title={`Delete ${of.name}?`} action="Delete hook" work={remove} onClose={onClose}>
       <p>Events that wait for delivery are not sent.</p>
     </Prompt>
   );

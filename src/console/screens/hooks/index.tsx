@@ -43,18 +43,13 @@ function HookList(): VNode {
     if (!secret) return close();
     setDialog(<SigningSecret {...{ name, secret }} onClose={close} />);
   };
-  const taken = hooks.data?.items.map(({ name }) => name);
   const create = (
-    <Button
-      kind="primary"
-      icon="add"
-      onClick={() => setDialog(<SetHook taken={taken} onClose={close} onSaved={show} />)}
-    >
+    <Button kind="primary" icon="add" onClick={() => setDialog(<SetHook onClose={close} onSaved={show} />)}>
       New hook
     </Button>
   );
   return (
-    <Screen title="Hooks" subtitle="A hook sends the events of the audit log to a receiver." actions={taken && create}>
+    <Screen title="Hooks" subtitle="A hook sends the events of the audit log to a receiver." actions={create}>
       <Loaded of={hooks}>
         {({ items }) =>
           items.length > 0 ? (

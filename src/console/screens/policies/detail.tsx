@@ -98,10 +98,10 @@ export function PolicyDetail({ prefix }: { prefix: string }): VNode {
     policy.reload();
   };
   const [{ data }, whyNot] = [policy, lacks("admin", prefix)];
-  const remove = (): void =>
-    setDialog(<DeletePolicy prefix={prefix} onClose={close} onDeleted={() => go(link("policies"), true)} />);
+  const remove = (of: Policy): void =>
+    setDialog(<DeletePolicy of={of} onClose={close} onDeleted={() => go(link("policies"), true)} />);
   const actions = data && [
-    <Button kind="danger" whyNot={whyNot} onClick={remove}>
+    <Button kind="danger" whyNot={whyNot} onClick={() => remove(data)}>
       Delete
     </Button>,
     <Button

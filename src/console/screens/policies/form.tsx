@@ -14,6 +14,7 @@ import { Person } from "../../ui/person";
 import { Prompt, reveal } from "../../ui/prompt";
 import { toast } from "../../ui/toast";
 import { trimmed } from "../../ui/trimmed";
+import { conditionOf, isConflict, sendIfUnchanged } from "../admin/condition";
 import { type CheckSettings, useChecks } from "./checks";
 import { type Policy, policyPath, readPolicy } from "./policy";
 import { type RolloutSettings, useDefaultRollout } from "./rollout";
@@ -78,14 +79,13 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
   const violations = refusal?.of === prefix + body ? refusal.violations : undefined;
   const force = violations !== undefined && forced === refusal;
   const save = async (): Promise<void> => {
-    const stored = await readPolicy(prefix, LINEARIZABLE);
-    if (stored?.revision !== (newer === undefined ? of : newer)?.revision) return setConflict({ prefix, stored });
     try {
-      const headers = stored ? { "If-Match": `"${stored.revision}"` } : undefined;
+      const headers = conditionOf(newer === undefined ? of : newer);
       const query = { force: force || undefined };
       const { warnings } = await request<Schemas["Policy"]>("PUT", policyPath(prefix), { body, headers, query });
       if (warnings?.length) return setWarnings(warnings);
     } catch (error) {
+      if (isConflict(error)) return setConflict({ prefix, stored: await readPolicy(prefix, LINEARIZABLE) });
       if (!(error instanceof ApiError && error.problem?.violations)) throw error;
       return setRefusal({ of: prefix + body, violations: error.problem.violations });
     }
@@ -204,10 +204,11 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
   );
 }
 
-export function DeletePolicy(props: { prefix: string; onClose: () => void; onDeleted: () => void }): VNode {
-  const { prefix, onClose, onDeleted } = props;
+export function DeletePolicy(props: { of: Policy; onClose: () => void; onDeleted: () => void }): VNode {
+  const { of, onClose, onDeleted } = props;
+  const { prefix } = of;
   const remove = async (): Promise<void> => {
-    await request("DELETE", policyPath(prefix));
+    await sendIfUnchanged("DELETE", policyPath(prefix), { seen: of, noun: "policy" });
     toast(`Deleted the policy of ${prefix}.`);
     onDeleted();
   };
