@@ -10,25 +10,41 @@ export interface Load<T> {
   /** The last result for these inputs. It remains while a reload runs or fails. */
   data?: T;
   error?: unknown;
+  /** When `data` was loaded. Present only while it is out of date, because a reload has failed or is overdue. */
+  staleSince?: Date;
   reload: () => void;
 }
+
+interface State<T> {
+  /** Identifies the inputs. */
+  of?: object;
+  data?: T;
+  loadedAt?: Date;
+  error?: unknown;
+  isOverdue?: boolean;
+}
+
+/** A request is repeated for much longer before it fails. Until then, old data would look current. */
+const OVERDUE_MS = 5000;
 
 /** A hook: runs `load` when the inputs change, and again `everyMs` after each end. */
 export function useLoad<T>(load: (signal: AbortSignal) => Promise<T>, inputs: unknown[], everyMs?: number): Load<T> {
   const identity = useMemo(() => ({}), inputs);
-  const [state, setState] = useState<{ of?: object; data?: T; error?: unknown }>({});
+  const [state, setState] = useState<State<T>>({});
   const [round, setRound] = useState(0);
   const reload = (): void => setRound((round) => round + 1);
   useEffect(() => {
     const abort = new AbortController();
-    let timer: number | undefined;
-    const end = (result: { data?: T; error?: unknown }): void => {
+    const markOverdue = (): void => setState((old) => ({ ...old, isOverdue: true }));
+    let timer = everyMs === undefined ? undefined : window.setTimeout(markOverdue, OVERDUE_MS);
+    const end = (result: State<T>): void => {
       if (abort.signal.aborted) return;
-      setState((old) => ({ data: old.of === identity ? old.data : undefined, of: identity, ...result }));
+      clearTimeout(timer);
+      setState(({ of, data, loadedAt }) => ({ ...(of === identity && { data, loadedAt }), of: identity, ...result }));
       if (everyMs !== undefined) timer = window.setTimeout(reload, everyMs);
     };
     load(abort.signal).then(
-      (data) => end({ data }),
+      (data) => end({ data, loadedAt: new Date() }),
       (error: unknown) => end({ error }),
     );
     return () => {
@@ -36,7 +52,9 @@ export function useLoad<T>(load: (signal: AbortSignal) => Promise<T>, inputs: un
       clearTimeout(timer);
     };
   }, [identity, round, expired.use()]);
-  return state.of === identity ? { data: state.data, error: state.error, reload } : { reload };
+  if (state.of !== identity) return { reload };
+  const { data, loadedAt, error, isOverdue } = state;
+  return { data, error, staleSince: isOverdue || error !== undefined ? loadedAt : undefined, reload };
 }
 
 export interface Action {
@@ -68,6 +86,11 @@ export function Loaded<T>({ of, children }: { of: Load<T>; children: (data: T) =
   return (
     <>
       <Failure error={of.error} retry={of.reload} />
+      {of.staleSince && (
+        <p class="notice warning" aria-live="polite">
+          Out of date. This was loaded at {of.staleSince.toLocaleString()}.
+        </p>
+      )}
       {of.data !== undefined ? children(of.data) : of.error === undefined && <Loading />}
     </>
   );

@@ -31,7 +31,8 @@ export function useChangesOf(namespace: string): Change[] {
 /** Shows nothing for a namespace without open changes and instances. */
 export function Activity({ namespace }: { namespace: string }): VNode | null {
   const changes = useChangesOf(namespace);
-  const instances = useInstances(pathOf("instances", namespace), INSTANCES_EVERY_MS).data?.items ?? [];
+  const { data, staleSince } = useInstances(pathOf("instances", namespace), INSTANCES_EVERY_MS);
+  const { items: instances = [], unreachable = [] } = data ?? {};
   const [showsAll, setShowsAll] = useState(false);
   if (changes.length + instances.length === 0) return null;
   return (
@@ -43,9 +44,12 @@ export function Activity({ namespace }: { namespace: string }): VNode | null {
         {instances.length > 0 && (
           <a href={link("instances", { ns: namespace })}>{count(instances.length, "instance")}</a>
         )}
-        {sharesOf(instances).map(({ state, size }) => (
-          <Badge tone={TONES[state]}>{count(size, state, state)}</Badge>
-        ))}
+        {staleSince ? (
+          <Badge tone="warning">out of date</Badge>
+        ) : (
+          sharesOf(instances).map(({ state, size }) => <Badge tone={TONES[state]}>{count(size, state, state)}</Badge>)
+        )}
+        {unreachable.length > 0 && <span class="muted">Without the instances of node {unreachable.join(", ")}</span>}
         {changes.length > CHANGES_SHOWN && (
           <Button kind="quiet" onClick={() => setShowsAll(!showsAll)}>
             {showsAll ? "Show fewer" : `Show all ${changes.length} open changes`}

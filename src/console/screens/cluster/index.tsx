@@ -36,20 +36,40 @@ function Findings({ cluster }: { cluster: Schemas["Cluster"] }): VNode {
   );
 }
 
+/** Replaces the findings, which may no longer be true. */
+function LostContact({ cluster }: { cluster: Schemas["Cluster"] }): VNode {
+  const others = cluster.nodes.filter(({ node }) => node !== cluster.node);
+  return (
+    <Notice tone="danger">
+      <Icon name="warning" />
+      <div class="grow" role="alert">
+        <strong>This page has lost contact with node {cluster.node}.</strong> The state of the cluster is unknown.
+        {others.length > 0 && (
+          <p>
+            Open the console of another node:{" "}
+            {others.map(({ url }, index) => [index > 0 && ", ", <a href={`${url}/ui#/cluster`}>{url}</a>])}
+          </p>
+        )}
+      </div>
+    </Notice>
+  );
+}
+
 export function Cluster(): VNode {
   const load = useLoad((signal) => get<Schemas["Cluster"]>("cluster", {}, signal), [], REFRESH_MS);
   const { data } = load;
+  const isStale = load.staleSince !== undefined;
   const facts = data && [data.cluster, count(data.nodes.length, "node"), count(groupsOf(data).length, "Raft group")];
   return (
     <Screen title="Cluster" subtitle={facts?.join(" · ")}>
       <Loaded of={load}>
         {(cluster) => (
           <>
-            <Findings cluster={cluster} />
-            <ClusterMap cluster={cluster} />
+            {isStale ? <LostContact cluster={cluster} /> : <Findings cluster={cluster} />}
+            <ClusterMap cluster={cluster} isStale={isStale} />
             <small class="muted">
-              {load.error === undefined ? "Seen" : "Out of date. Last seen"} by node {cluster.node}. The lag counts the
-              log entries that a replica has yet to apply.
+              {isStale ? "Last seen" : "Seen"} by node {cluster.node}. The lag counts the log entries that a replica has
+              yet to apply.
             </small>
           </>
         )}

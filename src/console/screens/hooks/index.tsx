@@ -14,7 +14,8 @@ import { eventsOf, type Hook, hookPath, hostOf, State } from "./state";
 
 /** The list has no lags, so each visible row asks for its own. */
 function Lag({ name }: { name: string }): VNode {
-  const lag = useLoad((signal) => get<Hook>(hookPath(name), {}, signal), [name], 10_000).data?.lag;
+  const { data, staleSince } = useLoad((signal) => get<Hook>(hookPath(name), {}, signal), [name], 10_000);
+  const lag = staleSince ? undefined : data?.lag;
   return <span class={lag ? undefined : "muted"}>{lag === undefined ? "–" : count(lag, "revision")}</span>;
 }
 

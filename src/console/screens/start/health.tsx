@@ -5,7 +5,7 @@ import { get, getAll, type Schemas } from "../../api/client";
 import { lacks } from "../../api/me";
 import { Icon } from "../../ui/icon";
 import { Notice } from "../../ui/layout";
-import { messageOf, useLoad } from "../../ui/load";
+import { type Load, messageOf, useLoad } from "../../ui/load";
 import { link } from "../../ui/route";
 import { type Finding, findingsOf } from "../cluster/findings";
 import { failureOf, type Hook, resultOf } from "../hooks/state";
@@ -24,18 +24,24 @@ function findingsOfHook(hook: Hook): LinkedFinding[] {
   return last ? [{ href, tone: "danger", title: `Hook ${name} is failing`, detail: resultOf(last) }] : [];
 }
 
-function unknown(screen: string, error: unknown): LinkedFinding[] {
-  const title = `The state of the ${screen} is unknown`;
-  return error === undefined ? [] : [{ href: link(screen), tone: "warning", title, detail: messageOf(error) }];
+/** Says why the state that a load shows is unknown, or returns `undefined` if it is current or still loading. */
+function whyUnknown({ error, staleSince }: Load<unknown>): string | undefined {
+  if (error !== undefined) return messageOf(error);
+  return staleSince && `The node has not responded since ${staleSince.toLocaleString()}.`;
+}
+
+function unknown(screen: string, load: Load<unknown>): LinkedFinding[] {
+  const detail = whyUnknown(load);
+  return detail
+    ? [{ href: link(screen), tone: "warning", title: `The state of the ${screen} is unknown`, detail }]
+    : [];
 }
 
 export function Health({ onRevert }: { onRevert: OnRevert }): VNode {
   const recent = useProblems();
   const { problems = [], missing = [] } = recent.data ?? {};
-  const gaps =
-    recent.error === undefined
-      ? missing
-      : [`The state of instances and rollouts is unknown. ${messageOf(recent.error)}`];
+  const whyNoProblems = whyUnknown(recent);
+  const gaps = whyNoProblems ? [`The state of instances and rollouts is unknown. ${whyNoProblems}`] : missing;
   const cluster = useLoad((signal) => get<Schemas["Cluster"]>("cluster", {}, signal), [], REFRESH_MS);
   const hooks = useLoad(
     async (signal) => (lacks("admin") ? [] : (await getAll<Hook>("hooks", {}, signal)).items),
@@ -43,9 +49,9 @@ export function Health({ onRevert }: { onRevert: OnRevert }): VNode {
     REFRESH_MS,
   );
   const linked = [
-    ...unknown("cluster", cluster.error),
+    ...unknown("cluster", cluster),
     ...(cluster.data ? findingsOf(cluster.data) : []).map((it) => ({ ...it, href: link("cluster") })),
-    ...unknown("hooks", hooks.error),
+    ...unknown("hooks", hooks),
     ...(hooks.data ?? []).flatMap(findingsOfHook),
   ];
   return (
