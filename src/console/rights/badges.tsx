@@ -39,10 +39,14 @@ export function RightsList({ of }: { of: Rights }): VNode {
   );
 }
 
+export function hasExpired(time?: string): boolean {
+  return time !== undefined && Date.parse(time) <= Date.now();
+}
+
 export function Expiry({ time }: { time?: string }): VNode {
   if (!time) return <span class="muted">never</span>;
+  if (hasExpired(time)) return <Badge tone="danger">expired</Badge>;
   const left = Date.parse(time) - Date.now();
-  if (left <= 0) return <Badge tone="danger">expired</Badge>;
   const age = <Age time={time} />;
   return left < SOON_MS ? <Badge tone="warning">{age}</Badge> : age;
 }

@@ -48,8 +48,17 @@ export function reveal(element: HTMLElement | null): void {
   element?.scrollIntoView({ block: "nearest" });
 }
 
+interface SecretProps {
+  title: string;
+  secret: string;
+  hint: string;
+  /** What has become of the secret that it replaces. */
+  note?: string;
+  onClose: () => void;
+}
+
 /** Only its button closes it, because the secret cannot be shown again. */
-export function SecretOnce(props: { title: string; secret: string; hint: string; onClose: () => void }): VNode {
+export function SecretOnce(props: SecretProps): VNode {
   useLeaveGuard(true);
   const done = (
     <Button submit kind="primary">
@@ -60,6 +69,7 @@ export function SecretOnce(props: { title: string; secret: string; hint: string;
     <Dialog title={props.title} actions={done} onSubmit={props.onClose}>
       <Notice tone="warning">Copy the secret now. It cannot be shown again.</Notice>
       <Code text={props.secret} />
+      {props.note && <p>{props.note}</p>}
       <p class="muted">{props.hint}</p>
     </Dialog>
   );

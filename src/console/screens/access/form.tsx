@@ -2,6 +2,7 @@
 
 import type { VNode } from "preact";
 import type { Schemas } from "../../api/client";
+import { hasExpired } from "../../rights/badges";
 import { RightsFields, useRights } from "../../rights/fields";
 import { Field, useForm } from "../../ui/controls";
 import { Prompt } from "../../ui/prompt";
@@ -59,8 +60,8 @@ export function SetGrant({ of, onClose, onSaved }: Props): VNode {
     values[field] === initial[field] ? initial[field] : values[field].trim();
   const granted = useRights(of);
   const oldExpiry = of?.expiresAt ? new Date(of.expiresAt) : undefined;
-  const hasExpired = hours === UNCHANGED && Number(oldExpiry) <= Date.now();
-  const expiryProblem = hasExpired ? "The grant has expired. Choose a new expiry." : undefined;
+  const expiryProblem =
+    hours === UNCHANGED && hasExpired(of?.expiresAt) ? "The grant has expired. Choose a new expiry." : undefined;
   const save = async (): Promise<void> => {
     let expiresAt = of?.expiresAt;
     if (hours !== UNCHANGED) expiresAt = hours ? new Date(Date.now() + Number(hours) * HOUR_MS).toJSON() : undefined;

@@ -44,9 +44,9 @@ export function Keys(): VNode {
     setDialog(undefined);
     keys.reload();
   };
-  const show = ({ apiKey, secret }: Schemas["ApiKeySecret"]): void => {
+  const show = ({ apiKey, secret }: Schemas["ApiKeySecret"], note?: string): void => {
     const hint = "Clients read it from CONFMAN_KEY, or send it in the header X-API-Key.";
-    setDialog(<SecretOnce title={`Secret of ${apiKey.name}`} secret={secret} hint={hint} onClose={close} />);
+    setDialog(<SecretOnce title={`Secret of ${apiKey.name}`} {...{ secret, hint, note }} onClose={close} />);
   };
   const columns: Column<ApiKey>[] = [
     {

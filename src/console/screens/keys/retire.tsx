@@ -4,21 +4,24 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { request, type Schemas } from "../../api/client";
 import { me } from "../../api/me";
+import { hasExpired } from "../../rights/badges";
 import { signInAll } from "../../shell/tabs";
 import { Field } from "../../ui/controls";
 import { Notice } from "../../ui/layout";
 import { Prompt } from "../../ui/prompt";
 import { toast } from "../../ui/toast";
+import { GRACE, GRACE_OPTIONS } from "../admin/grace";
 import { Leftovers } from "./leftovers";
 
 type ApiKey = Schemas["ApiKey"];
 
-const GRACE: [string, string][] = [
-  ["24h", "For 24 hours"],
-  ["1h", "For 1 hour"],
-  ["7d", "For 7 days"],
-  ["", "Not at all: it has leaked"],
-];
+const OPTIONS = [...GRACE_OPTIONS, ["", "Not at all: it has leaked"] as const];
+
+function oldSecretText(keepOld: string, { expiresAt }: ApiKey): string {
+  if (!keepOld) return "The old secret no longer works.";
+  const limit = expiresAt ? ", unless the key expires first" : "";
+  return `The old secret still works for ${GRACE.get(keepOld)}${limit}. To end it sooner, rotate again with "Not at all".`;
+}
 
 /** A key in a configuration file can have the same name. */
 export function isOwn({ name, principal, grants }: ApiKey): boolean {
@@ -29,7 +32,8 @@ export function isOwn({ name, principal, grants }: ApiKey): boolean {
 interface RotateProps {
   of: ApiKey;
   onClose: () => void;
-  onRotated: (rotated: Schemas["ApiKeySecret"]) => void;
+  /** `note` says what has become of the old secret. */
+  onRotated: (rotated: Schemas["ApiKeySecret"], note: string) => void;
 }
 
 export function RotateKey({ of, onClose, onRotated }: RotateProps): VNode {
@@ -38,12 +42,19 @@ export function RotateKey({ of, onClose, onRotated }: RotateProps): VNode {
     const body = { keepOld: keepOld || undefined };
     const rotated = await request<Schemas["ApiKeySecret"]>("POST", `keys/${of.name}/rotate`, { body });
     if (isOwn(of)) signInAll(rotated.secret);
-    onRotated(rotated);
+    onRotated(rotated, oldSecretText(keepOld, of));
   };
+  const whyNot = hasExpired(of.expiresAt)
+    ? "This key has expired, so a new secret would not work. Create a new key."
+    : undefined;
   return (
-    <Prompt title={`Rotate ${of.name}`} action="Rotate key" work={rotate} onClose={onClose}>
-      <p>The key gets a new secret, and keeps its grants.{isOwn(of) && " Your tabs continue with the new secret."}</p>
-      <Field label="Accept the old secret" options={GRACE} value={keepOld} onInput={setKeepOld} />
+    <Prompt title={`Rotate ${of.name}`} action="Rotate key" work={rotate} onClose={onClose} whyNot={whyNot}>
+      {whyNot && <Notice tone="danger">{whyNot}</Notice>}
+      <p>
+        The key gets a new secret, and keeps its grants and its expiry.
+        {isOwn(of) && " Your tabs continue with the new secret."}
+      </p>
+      <Field label="Accept the old secret" options={OPTIONS} value={keepOld} onInput={setKeepOld} />
     </Prompt>
   );
 }
