@@ -3,6 +3,7 @@
 import type { VNode } from "preact";
 import { lacks, me, type Role, ROLES } from "../api/me";
 import { namespaceProblem } from "../api/namespaces";
+import { useAbsenceWarning } from "../ui/absent";
 import { Button, Field, type Form, NamespaceField, useForm } from "../ui/controls";
 import { trimmed } from "../ui/trimmed";
 import type { Rights } from "./badges";
@@ -58,8 +59,10 @@ interface Props {
   hint: string;
 }
 
-export function RightsFields({ of: { form, rowsProblem, secretsProblem }, noun, hint }: Props): VNode {
+export function RightsFields({ of: { form, rights, rowsProblem, secretsProblem }, noun, hint }: Props): VNode {
   const { rows } = form.values;
+  const rowsWarning = useAbsenceWarning(...rights.grants.map(({ prefix }) => prefix ?? ""));
+  const secretsWarning = useAbsenceWarning(...rights.secrets);
   const change = (at: number, row: Row): void => form.set({ rows: rows.with(at, row) });
   return (
     <>
@@ -91,7 +94,9 @@ export function RightsFields({ of: { form, rowsProblem, secretsProblem }, noun, 
           </div>
         ))}
         <div class="row">
-          <small class={`grow ${rowsProblem ? "problem" : "muted"}`}>{rowsProblem ?? hint}</small>
+          <small class={`grow ${rowsProblem ? "problem" : rowsWarning ? "caution" : "muted"}`}>
+            {rowsProblem ?? rowsWarning ?? hint}
+          </small>
           <Button icon="add" onClick={() => form.set({ rows: [...rows, newRow()] })}>
             Add {noun}
           </Button>
@@ -100,6 +105,7 @@ export function RightsFields({ of: { form, rowsProblem, secretsProblem }, noun, 
       <Field
         label="May read the secrets of"
         hint="Namespaces with commas between them, or * for all. The role admin includes this right."
+        warning={secretsWarning}
         problem={secretsProblem}
         {...form.bind("secrets")}
       />

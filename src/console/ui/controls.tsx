@@ -78,7 +78,9 @@ interface FieldProps {
   value: string;
   onInput: (value: string) => void;
   hint?: string;
-  /** Shown instead of the hint. */
+  /** Shown instead of the hint, for a value that is valid but probably not meant. */
+  warning?: string;
+  /** Shown instead of the hint and the warning. */
   problem?: string;
   type?: "text" | "password" | "number" | "search" | "datetime-local" | "multiline";
   /** With these, it is a selection. Each has a value and a title. */
@@ -99,8 +101,8 @@ function warnOfLines({ clipboardData }: ClipboardEvent): void {
 }
 
 export function Field(props: FieldProps): VNode {
-  const { label, value, onInput, hint, problem, type = "text", options, suggestions, compact } = props;
-  const [id, note] = [useId(), problem ?? hint];
+  const { label, value, onInput, hint, warning, problem, type = "text", options, suggestions, compact } = props;
+  const [id, note] = [useId(), problem ?? warning ?? hint];
   // The browser ignores `autofocus` in a dialog that is already open.
   useLayoutEffect(() => void (props.autofocus && document.getElementById(id)?.focus()), []);
   const shared = {
@@ -144,7 +146,7 @@ export function Field(props: FieldProps): VNode {
         </datalist>
       )}
       {note && (
-        <small id={`${id}-note`} class={problem ? "problem" : "muted"}>
+        <small id={`${id}-note`} class={problem ? "problem" : warning ? "caution" : "muted"}>
           {note}
         </small>
       )}

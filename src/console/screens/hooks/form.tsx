@@ -2,6 +2,7 @@ import type { VNode } from "preact";
 import { request, type Schemas } from "../../api/client";
 import { lacks, me } from "../../api/me";
 import { namespaceProblem } from "../../api/namespaces";
+import { useAbsenceWarning } from "../../ui/absent";
 import { Checkbox, Field, NamespaceField, useForm } from "../../ui/controls";
 import { Prompt } from "../../ui/prompt";
 import { toast } from "../../ui/toast";
@@ -37,6 +38,7 @@ export function SetHook({ of, onClose, onSaved }: Props): VNode {
     ? "The URL has a space, a line break or an invisible character."
     : undefined;
   const scopeProblem = (namespace ? namespaceProblem(namespace) : undefined) ?? lacks("admin", namespace);
+  const absence = useAbsenceWarning(namespace);
   const save = async (): Promise<void> => {
     const actions = form.actions.split(/[\s,]+/).filter(Boolean);
     const body = { url, namespace: namespace || undefined, actions, format, effective, values };
@@ -64,7 +66,13 @@ export function SetHook({ of, onClose, onSaved }: Props): VNode {
         problem={urlProblem}
         {...bind("url")}
       />
-      <NamespaceField label="Namespace" placeholder="All namespaces" problem={scopeProblem} {...bind("namespace")} />
+      <NamespaceField
+        label="Namespace"
+        placeholder="All namespaces"
+        warning={absence}
+        problem={scopeProblem}
+        {...bind("namespace")}
+      />
       {(namespace || initial.effective) && (
         <Checkbox
           label="Include the events of what it inherits"

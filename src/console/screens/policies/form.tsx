@@ -7,6 +7,7 @@ import { Editor } from "../../editor/editor";
 import { stagesText } from "../../rollout/syntax";
 import { termsText } from "../../rollout/track";
 import { TextDiff } from "../../save/diff";
+import { useAbsenceWarning } from "../../ui/absent";
 import { Button, Checkbox, Field, NamespaceField, useForm } from "../../ui/controls";
 import { Dialog } from "../../ui/dialog";
 import { Notice } from "../../ui/layout";
@@ -97,6 +98,7 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
   const add = (): void =>
     set({ schemas: [...schemas, { id: randomId(), pattern: "", text: '{\n  "type": "integer"\n}' }] });
   const prefixProblem = prefix ? (namespaceProblem(prefix) ?? lacks("admin", prefix)) : undefined;
+  const absence = useAbsenceWarning(prefix);
   const approvalsProblem = /^(\d\d?|100)$/.test(values.approvals.trim()) ? undefined : "Enter a number from 0 to 100.";
   if (warnings) {
     return (
@@ -119,7 +121,16 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
         defaults.isEdited || Object.keys(checks.edited).length > 0 || JSON.stringify(values) !== JSON.stringify(initial)
       }
     >
-      {!of && <NamespaceField label="Namespace" required autofocus problem={prefixProblem} {...bind("prefix")} />}
+      {!of && (
+        <NamespaceField
+          label="Namespace"
+          required
+          autofocus
+          warning={absence}
+          problem={prefixProblem}
+          {...bind("prefix")}
+        />
+      )}
       <Field
         label="Approvals"
         autofocus={!!of}

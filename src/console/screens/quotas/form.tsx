@@ -2,6 +2,7 @@ import type { VNode } from "preact";
 import { pathOf, request, type Schemas } from "../../api/client";
 import { lacks } from "../../api/me";
 import { namespaceProblem } from "../../api/namespaces";
+import { useAbsenceWarning } from "../../ui/absent";
 import { Field, NamespaceField, useForm } from "../../ui/controls";
 import { Prompt } from "../../ui/prompt";
 import { toast } from "../../ui/toast";
@@ -13,6 +14,14 @@ type Quota = Schemas["Quota"];
 /** A quota is set from above, so that a team cannot raise its own. */
 export function lacksQuota(path: string): string | undefined {
   return lacks("admin", path.split("/").slice(0, -1).join("/"));
+}
+
+function isExceeded({ entries, maxEntries = Infinity, bytes, maxBytes = Infinity }: Quota): boolean {
+  return entries > maxEntries || bytes > maxBytes;
+}
+
+function higherUse(use: string): string {
+  return `The current use is higher: ${use}. Writes that need more will be refused.`;
 }
 
 export function SetQuota({ of, all, onClose }: { of?: Quota; all: Quota[]; onClose: () => void }): VNode {
@@ -27,10 +36,13 @@ export function SetQuota({ of, all, onClose }: { of?: Quota; all: Quota[]; onClo
   const pathProblem = path ? (namespaceProblem(path) ?? lacksQuota(path) ?? taken) : undefined;
   const entriesProblem = /^\d{0,15}$/.test(entries) ? undefined : "Enter a whole number, with digits only.";
   const sizeProblem = size && isNaN(parseSize(size)) ? "Enter a size like 500 KiB, 50 MiB or 1 GiB." : undefined;
+  const absence = useAbsenceWarning(path);
+  const maxEntries = entries ? Number(entries) : undefined;
+  const maxBytes = size ? parseSize(size) : undefined;
   const save = async (): Promise<void> => {
-    const body = { maxEntries: entries ? Number(entries) : undefined, maxBytes: size ? parseSize(size) : undefined };
-    await request("PUT", pathOf("quotas", path), { body });
-    toast(`Saved the quota of ${path}.`);
+    // The node tells the use of a namespace only once it has a quota.
+    const saved = await request<Quota>("PUT", pathOf("quotas", path), { body: { maxEntries, maxBytes } });
+    toast(`Saved the quota of ${path}.${isExceeded(saved) ? " It is exceeded already." : ""}`);
     onClose();
   };
   return (
@@ -42,12 +54,22 @@ export function SetQuota({ of, all, onClose }: { of?: Quota; all: Quota[]; onClo
       whyNot={pathProblem ?? entriesProblem ?? sizeProblem ?? (entries || size ? undefined : "Set at least one limit.")}
       hasEdits={JSON.stringify(values) !== JSON.stringify(initial)}
     >
-      {!of && <NamespaceField label="Namespace" required autofocus problem={pathProblem} {...bind("path")} />}
+      {!of && (
+        <NamespaceField
+          label="Namespace"
+          required
+          autofocus
+          warning={absence}
+          problem={pathProblem}
+          {...bind("path")}
+        />
+      )}
       <Field
         label="Maximum entries"
         placeholder="Unlimited"
         autofocus={!!of}
         hint={Number(entries || 1) === 0 ? "0 refuses every new entry. Leave it empty for no limit." : undefined}
+        warning={of && of.entries > (maxEntries ?? Infinity) ? higherUse(of.entries.toLocaleString("en")) : undefined}
         problem={entriesProblem}
         {...bind("entries")}
       />
@@ -55,6 +77,7 @@ export function SetQuota({ of, all, onClose }: { of?: Quota; all: Quota[]; onClo
         label="Maximum size"
         placeholder="Unlimited"
         hint="Of all values together, like 50 MiB. History does not count."
+        warning={of && of.bytes > (maxBytes ?? Infinity) ? higherUse(sizeText(of.bytes)) : undefined}
         problem={sizeProblem}
         {...bind("size")}
       />

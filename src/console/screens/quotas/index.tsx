@@ -34,7 +34,7 @@ function Use(props: { label: string; used: number; max?: number; format: (number
         <span style={{ width: `${percent}%` }} />
       </div>
       <span class="clip">{text}</span>
-      {tone && <Badge tone={tone}>{ratio === 1 ? "full" : `${percent}%`}</Badge>}
+      {tone && <Badge tone={tone}>{used > max ? "exceeded" : ratio === 1 ? "full" : `${percent}%`}</Badge>}
     </div>
   );
 }
