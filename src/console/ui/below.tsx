@@ -7,21 +7,35 @@ import { link, linkWith } from "./route";
 
 const LINKS_MAX = 8;
 
-/** For an empty result: links to the same screen of the namespaces below. Shows nothing if there are none. */
-export function Below({ namespace }: { namespace: string }): VNode | null {
-  const below = (namespaces.use() ?? []).filter(({ path }) => path.startsWith(`${namespace}/`));
-  if (below.length === 0) return null;
-  const links = below.slice(0, LINKS_MAX).map(({ path }, index) => (
+/** Links to the same screen of other namespaces. */
+export function NamespaceLinks({ paths }: { paths: string[] }): VNode {
+  return (
     <>
-      {index > 0 && ", "}
-      <a href={linkWith({ ns: path, at: null, to: null, change: null })}>{path}</a>
+      {paths
+        .slice(0, LINKS_MAX)
+        .map((path, index) => [
+          index > 0 && ", ",
+          <a href={linkWith({ ns: path, at: null, to: null, change: null })}>{path}</a>,
+        ])}
+      {paths.length > LINKS_MAX && ` and ${count(paths.length - LINKS_MAX, "other")}`}
     </>
-  ));
+  );
+}
+
+/** A hook: the paths of the namespaces below. */
+export function useBelow(namespace: string): string[] {
+  return (namespaces.use() ?? []).map(({ path }) => path).filter((path) => path.startsWith(`${namespace}/`));
+}
+
+/** Links to the same screen of the namespaces below. Shows nothing if there are none. */
+export function Below({ namespace }: { namespace: string }): VNode | null {
+  const below = useBelow(namespace);
+  if (below.length === 0) return null;
   return (
     <section class="card stack" aria-label="Namespaces below">
       <p>
-        This shows only {namespace} itself. There is more in {count(below.length, "namespace")} below it: {links}
-        {below.length > LINKS_MAX && ` and ${count(below.length - LINKS_MAX, "other")}`}.
+        This shows only {namespace} itself. There is more in {count(below.length, "namespace")} below it:{" "}
+        <NamespaceLinks paths={below} />.
       </p>
       <a href={link("start", { ns: namespace })}>Show recent changes in {namespace} and below</a>
     </section>

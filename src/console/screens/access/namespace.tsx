@@ -3,7 +3,7 @@
 import type { VNode } from "preact";
 import { get, type Schemas } from "../../api/client";
 import { lacks } from "../../api/me";
-import { namespaceProblem, namespaces } from "../../api/namespaces";
+import { namespaceProblem } from "../../api/namespaces";
 import { Expiry, RightsBadges } from "../../rights/badges";
 import { NamespaceField } from "../../ui/controls";
 import { Badge, Empty, Notice, Screen } from "../../ui/layout";
@@ -12,6 +12,7 @@ import { Person } from "../../ui/person";
 import { go, link, linkWith, route } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
 import { holdersText } from "./form";
+import { Omissions } from "./omissions";
 
 type Item = Schemas["NamespaceAccess"];
 
@@ -54,7 +55,6 @@ const COLUMNS: Column<Item>[] = [
 
 function Holders({ namespace }: { namespace: string }): VNode {
   const load = useLoad((signal) => get<Schemas["AccessList"]>("access", { namespace }, signal), [namespace], POLL_MS);
-  const parents = namespaces.use()?.find(({ path }) => path === namespace)?.parents ?? [];
   const show = ({ items, complete }: Schemas["AccessList"]): VNode => {
     // Grants in files have no names, and can be equal.
     const rows = items.map((item, index) => ({ ...item, index }));
@@ -65,11 +65,7 @@ function Holders({ namespace }: { namespace: string }): VNode {
             These are only the keys and grants that you may manage. An admin on everything sees all.
           </Notice>
         )}
-        {parents.length > 0 && (
-          <Notice>
-            {namespace} inherits from {parents.join(", ")}. Their writers change its values too.
-          </Notice>
-        )}
+        <Omissions namespace={namespace} />
         {rows.length > 0 ? (
           <Table<Item & { index: number }>
             label={`Access to ${namespace}`}
