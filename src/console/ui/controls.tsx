@@ -101,7 +101,11 @@ function warnOfLines({ clipboardData }: ClipboardEvent): void {
 }
 
 export function Field(props: FieldProps): VNode {
-  const { label, value, onInput, hint, warning, problem, type = "text", options, suggestions, compact } = props;
+  const { label, value, onInput, hint, warning, type = "text", options, suggestions, compact } = props;
+  // A date without a time has the empty value, and the browser sends no input event for it.
+  const [isPartial, setPartial] = useState(false);
+  const checkPartial = (event: Event): void => setPartial((event.currentTarget as HTMLInputElement).validity.badInput);
+  const problem = isPartial && !value ? "Enter both the date and the time." : props.problem;
   const [id, note] = [useId(), problem ?? warning ?? hint];
   // The browser ignores `autofocus` in a dialog that is already open.
   useLayoutEffect(() => void (props.autofocus && document.getElementById(id)?.focus()), []);
@@ -135,6 +139,7 @@ export function Field(props: FieldProps): VNode {
           {...({ type } as object)}
           autocomplete="off"
           onPaste={warnOfLines}
+          {...(type === "datetime-local" && { onKeyUp: checkPartial, onBlur: checkPartial })}
           list={suggestions && `${id}-list`}
         />
       )}

@@ -1,11 +1,20 @@
 // The filter of the audit log: from the URL of the page to the parameters of the API.
 
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
 import type { Query } from "../../api/client";
+import { clusterNow } from "../../api/clock";
+import { durationMs } from "../../rollout/syntax";
 
 /** A search costs the node some work, so it waits for a pause in the typing. */
 const PAUSE_MS = 200;
 const TIME_MAX = Date.UTC(9999, 0);
+
+export const PERIODS = new Map([
+  ["1h", "Last hour"],
+  ["24h", "Last 24 hours"],
+  ["168h", "Last 7 days"],
+  ["720h", "Last 30 days"],
+]);
 
 /** A year that is being typed can be outside the range of the API. */
 function timeOf(text: string, plusMs: number): string | undefined {
@@ -16,11 +25,17 @@ function timeOf(text: string, plusMs: number): string | undefined {
 /** A hook. */
 export function useFilter(params: URLSearchParams): Query {
   const text = (name: string): string => params.get(name)?.trim() ?? "";
+  const period = text("period");
+  // A start that moved with the clock would begin a new search each time.
+  const start = useMemo(
+    () => (PERIODS.has(period) ? new Date(clusterNow() - durationMs(period)).toJSON() : undefined),
+    [period],
+  );
   const typed = {
     actor: text("actor"),
     key: text("key"),
     ...(text("action") === "override" ? { override: true } : { action: text("action") }),
-    since: timeOf(text("since"), 0),
+    since: start ?? timeOf(text("since"), 0),
     // The field has no seconds, and means its whole minute.
     until: timeOf(text("until"), 59_999),
   };

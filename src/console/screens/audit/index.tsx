@@ -1,7 +1,8 @@
 import type { VNode } from "preact";
-import { useEffect } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { lacks } from "../../api/me";
 import { namespaceProblem } from "../../api/namespaces";
+import { useAbsenceWarning } from "../../ui/absent";
 import { Below } from "../../ui/below";
 import { Field, NamespaceField } from "../../ui/controls";
 import { Badge, count, Empty, Notice, Screen, type Tone } from "../../ui/layout";
@@ -12,7 +13,7 @@ import { go, link, linkWith, route } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
 import { Chain } from "./chain";
 import { detailOf, EventDialog } from "./event";
-import { useFilter } from "./filter";
+import { PERIODS, useFilter } from "./filter";
 import { type AuditEvent, Progress, timeText, useLog } from "./log";
 import "./style.css";
 
@@ -85,8 +86,16 @@ export function Audit(): VNode {
   const bindTime = (name: string) => ({
     type: "datetime-local" as const,
     value: bind(name).value && timeText(bind(name).value).slice(0, 16).replace(" ", "T"),
-    onInput: (value: string) => bind(name).onInput(new Date(value).toJSON() ?? ""),
+    onInput: (value: string) => go(linkWith({ [name]: new Date(value).toJSON(), period: null, event: null }), true),
   });
+  const period = bind("period").value;
+  const hasTimes = params.has("since") || params.has("until");
+  // Only a new field loses a time that was typed in part.
+  const [periodsChosen, setPeriodsChosen] = useState(0);
+  const choosePeriod = (period: string): void => {
+    setPeriodsChosen(periodsChosen + 1);
+    go(linkWith({ period, since: null, until: null, event: null }), true);
+  };
   const [namespace, mayReadAll] = [bind("ns").value.trim(), !lacks("admin")];
   const whyNot = namespace
     ? (namespaceProblem(namespace) ?? lacks("reader", namespace))
@@ -102,8 +111,14 @@ export function Audit(): VNode {
         <Field label="Actor" {...bind("actor")} />
         <Field label="Action" options={actions.map((it) => [it, it || "All"])} {...bind("action")} />
         <Field label="Key" {...bind("key")} />
-        <Field label="Since" {...bindTime("since")} />
-        <Field label="Until" {...bindTime("until")} />
+        <Field
+          label="Period"
+          options={[["", hasTimes ? "Custom" : "Any time"], ...PERIODS]}
+          value={period}
+          onInput={choosePeriod}
+        />
+        <Field key={`since ${periodsChosen}`} label="Since" {...bindTime("since")} />
+        <Field key={`until ${periodsChosen}`} label="Until" {...bindTime("until")} />
       </div>
       {whyNot ? (
         <Empty title="Choose a namespace">
@@ -127,9 +142,10 @@ function Events({ namespace, params }: { namespace: string; params: URLSearchPar
   const isFiltered = Object.values(filter).some(Boolean);
   const log = useLog(
     namespace,
-    filter,
+    { ...filter, effective: namespace ? true : undefined },
     (events, round) => events.length >= STEP * round && (!id || events.some((it) => it.id === id)),
   );
+  const absence = useAbsenceWarning(namespace);
   const isMissing = Boolean(id && log.data?.cursor && !log.data.events.some((it) => it.id === id));
   useEffect(() => void (isMissing && log.more()), [id]);
   return (
@@ -146,7 +162,8 @@ function Events({ namespace, params }: { namespace: string; params: URLSearchPar
                 <a href={link("audit", { ns: namespace })}>Clear the filters</a>
               </p>
             )}
-            {!events.some(({ action }) => action.startsWith("config.")) && <Below namespace={namespace} />}
+            {absence && events.length === 0 && <Notice tone="warning">{absence}</Notice>}
+            <Below namespace={namespace} />
             {events.length > 0 ? (
               <Table label="Events" {...layout} rows={events} keyOf={(it) => it.id} />
             ) : (
