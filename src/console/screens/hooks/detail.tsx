@@ -26,8 +26,9 @@ const COLUMNS: Column<Delivery>[] = [
   { title: "Time", width: "120px", cell: ({ timestamp }) => <Age time={timestamp} /> },
 ];
 
-function Deliveries({ of }: { of: Hook }): VNode {
+function Deliveries({ of, onSkip }: { of: Hook; onSkip: (revision: string) => void }): VNode {
   const rows = of.responses;
+  const failure = failureOf(of);
   return (
     <>
       <p>
@@ -40,9 +41,16 @@ function Deliveries({ of }: { of: Hook }): VNode {
           A backup was restored, which pauses all hooks. Edit and save this one to resume it.
         </Notice>
       ) : (
-        failureOf(of) && (
+        failure && (
           <Notice tone="danger">
-            Check the receiver, and hooks.allow on each node. The leader repeats the message, so no event is lost.
+            <p class="grow">
+              Check the receiver, and hooks.allow on each node. The leader repeats the message with growing pauses, so
+              no event is lost. For an attempt at once, edit and save the hook. Skip the message only if the receiver
+              will never accept it.
+            </p>
+            <Button kind="quiet" onClick={() => onSkip(failure.revision)}>
+              Skip…
+            </Button>
           </Notice>
         )
       )}
@@ -76,13 +84,8 @@ export function HookDetail({ name }: { name: string }): VNode {
   const { data } = hook;
   const remove = (of: Hook): void =>
     setDialog(<DeleteHook of={of} onClose={close} onDeleted={() => go(link("hooks"), true)} />);
-  const last = data && failureOf(data);
+  const skip = (revision: string): void => setDialog(<SkipMessage name={name} revision={revision} onClose={close} />);
   const actions = data && [
-    last && (
-      <Button onClick={() => setDialog(<SkipMessage name={name} revision={last.revision} onClose={close} />)}>
-        Skip…
-      </Button>
-    ),
     <Button kind="danger" onClick={() => remove(data)}>
       Delete
     </Button>,
@@ -108,7 +111,7 @@ export function HookDetail({ name }: { name: string }): VNode {
           </Notice>
         </div>
       )}
-      <Loaded of={hook}>{(hook) => <Deliveries of={hook} />}</Loaded>
+      <Loaded of={hook}>{(hook) => <Deliveries of={hook} onSkip={skip} />}</Loaded>
       {dialog}
     </Screen>
   );
