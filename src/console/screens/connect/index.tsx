@@ -44,11 +44,12 @@ function Recipes({ namespace, needs }: { namespace: string; needs: Needs }): VNo
       {needs.resolves && <p>This namespace has references, so these lines resolve them.</p>}
       <Loaded of={addresses}>
         {(addresses) =>
-          recipesOf(namespace, addresses, needs).map(({ title, text, kind, lines }) => (
+          recipesOf(namespace, addresses, needs).map(({ title, text, warning, kind, lines }) => (
             <section class="connect-recipe" data-kind={kind}>
               <div>
                 <h2>{title}</h2>
                 <p class="muted">{text}</p>
+                {warning && <Notice tone="warning">{warning}</Notice>}
               </div>
               <Code text={lines.join("\n")} />
             </section>

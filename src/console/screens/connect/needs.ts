@@ -1,6 +1,6 @@
 // What an application needs to read a namespace, with all that it inherits.
 
-import { ApiError, type Entry, getAll, pathOf } from "../../api/client";
+import { ApiError, type Entry, getAll, pathOf, send } from "../../api/client";
 import { isWithin } from "../../api/me";
 import { hasReferences, isBroken } from "../../api/references";
 import { messageOf } from "../../ui/load";
@@ -11,6 +11,8 @@ export interface Needs {
   secrets: string[];
   /** Why the recipes may not work. */
   warning?: string;
+  /** Two keys that would be one environment variable. */
+  clash?: string[];
 }
 
 const NONE: Needs = { resolves: false, secrets: [] };
@@ -21,12 +23,23 @@ export async function needsOf(namespace: string, signal: AbortSignal): Promise<N
     const stores = [...new Set(items.filter(({ secret }) => secret).map(({ from }) => from ?? namespace))];
     const secrets = stores.filter((it) => !stores.some((other) => other !== it && isWithin(it, other))).sort();
     const resolves = items.some(hasReferences);
-    return { resolves, secrets, warning: resolves ? await whyBroken(namespace, signal) : undefined };
+    const warning = resolves ? await whyBroken(namespace, signal) : undefined;
+    return { resolves, secrets, warning, clash: await clashOf(namespace, signal) };
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     if (error.slug === "not-found") return NONE;
     if (error.status !== 403) throw error;
     return { ...NONE, warning: "You cannot read this namespace, so these lines ignore its references and secrets." };
+  }
+}
+
+/** The node stops at the first entry that it cannot write, like a masked secret. So this can miss a clash. */
+async function clashOf(namespace: string, signal: AbortSignal): Promise<string[] | undefined> {
+  try {
+    await send("GET", pathOf("config", namespace), { query: { format: "env", effective: true }, signal });
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    if (error.problem?.keys?.length === 2) return error.problem.keys;
   }
 }
 

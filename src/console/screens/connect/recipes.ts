@@ -6,6 +6,8 @@ import type { Needs } from "./needs";
 export interface Recipe {
   title: string;
   text: string;
+  /** Why it fails in this namespace. */
+  warning?: string;
   /** The tests run those of the kind `shell`, from top to bottom. */
   kind: "shell" | "python" | "typescript" | "properties" | "go" | "rust";
   lines: string[];
@@ -17,11 +19,12 @@ export function word(text: string): string {
 }
 
 /** The lines never contain a key: people paste them into chats and scripts. */
-export function recipesOf(namespace: string, addresses: string[], { resolves, secrets }: Needs): Recipe[] {
+export function recipesOf(namespace: string, addresses: string[], { resolves, secrets, clash }: Needs): Recipe[] {
+  // The name of a key is unique, and has at most 64 characters.
   const name = `${namespace
     .replace(/[^a-z\d]+/gi, "-")
     .toLowerCase()
-    .slice(0, 56)}-reader`;
+    .slice(0, 46)}-reader-$(date +%s)`;
   const curl = (path: string): string =>
     `curl -fsS -H "X-API-Key: $CONFMAN_KEY" -o config.yaml \\\n  ${word(`${base}api/v1/${path}`)}`;
   const cache = `${namespace.split("/")[0]}.cache`;
@@ -94,13 +97,18 @@ export function recipesOf(namespace: string, addresses: string[], { resolves, se
       kind: "shell",
       lines: [
         `export CONFMAN_ADDRESS=${word(addresses.join())}`,
-        `NEW_KEY=$(confman key create ${name} --grant reader:${namespace}${rights}) &&`,
-        `  export CONFMAN_KEY="$NEW_KEY"`,
+        // After a failure, the variable must not keep the admin's key. If it were empty, a saved login would apply.
+        `CONFMAN_KEY=$(confman key create "${name}" --grant reader:${namespace}${rights}) ||`,
+        "  CONFMAN_KEY=not-created",
+        "export CONFMAN_KEY",
       ],
     },
     {
       title: "Environment variables",
       text: "Replace env with your command. It gets db.url as DB_URL. With --watch, it is restarted after each change. Then add --health-url http://localhost:8080/health, so that a rollout stops a value that breaks it.",
+      warning:
+        clash &&
+        `The keys ${clash.join(" and ")} would be one variable, so this fails. Rename one, or add --names keep.`,
       kind: "shell",
       lines: [`confman run --namespace ${namespace}${ifResolving(" --resolve")} -- env`],
     },
