@@ -1,6 +1,7 @@
 import type { ComponentChildren, RefObject, VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { type Cursor, useCursor } from "./cursor";
+import { isPhone } from "./phone";
 
 /** The height of a row in pixels, as `--row` in the style sheet. */
 export const ROW = 34;
@@ -55,6 +56,21 @@ interface Props<T> {
   cursor?: Cursor;
   /** In pixels, for rows of several lines. */
   height?: number;
+}
+
+const STACKED_LINE = 22;
+const STACKED_PADDING = 12;
+
+/** A table whose cells are the lines of one column on a phone, where names would be cut. Its buttons stay beside them. */
+export function StackingTable<T>(props: Omit<Props<T>, "height">): VNode {
+  if (!isPhone.use()) return <Table {...props} />;
+  const lines = props.columns.filter(({ title, optional }) => title && !optional);
+  const stacked: Column<T> = {
+    title: lines.map(({ title }, index) => [index > 0 && " · ", title]),
+    cell: (row, index) => lines.map(({ cell }) => <div class="clip">{cell(row, index)}</div>),
+  };
+  const buttons = props.columns.filter(({ title }) => !title);
+  return <Table {...props} columns={[stacked, ...buttons]} height={lines.length * STACKED_LINE + STACKED_PADDING} />;
 }
 
 /** A table of any length. It renders only the visible rows. */

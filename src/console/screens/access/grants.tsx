@@ -10,7 +10,7 @@ import { Age, Badge, count, Empty, Notice, Screen } from "../../ui/layout";
 import { Loaded, useLoad } from "../../ui/load";
 import { Person } from "../../ui/person";
 import { go, linkWith, route } from "../../ui/route";
-import { type Column, Table } from "../../ui/table";
+import { type Column, StackingTable } from "../../ui/table";
 import { type ClusterGrant, DeleteGrant, holdersOf, SetGrant } from "./form";
 
 /** Each poll reads all pages. */
@@ -90,7 +90,7 @@ export function Grants({ tabs }: { tabs: VNode }): VNode {
     if (rows.length === 0) return <Empty title="No grant matches the filter" />;
     return (
       <>
-        <Table label="Grants" columns={columns} rows={rows} keyOf={(grant) => grant.name} />
+        <StackingTable label="Grants" columns={columns} rows={rows} keyOf={(grant) => grant.name} />
         <small class="muted">{count(rows.length, wanted ? "matching grant" : "grant")}</small>
       </>
     );

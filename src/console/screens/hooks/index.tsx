@@ -6,7 +6,7 @@ import { Button } from "../../ui/controls";
 import { Age, count, Empty, Screen } from "../../ui/layout";
 import { Loaded, useLoad } from "../../ui/load";
 import { link, route } from "../../ui/route";
-import { type Column, Table } from "../../ui/table";
+import { type Column, StackingTable } from "../../ui/table";
 import { HookDetail } from "./detail";
 import { SetHook } from "./form";
 import { SigningSecret } from "./secret";
@@ -54,7 +54,7 @@ function HookList(): VNode {
       <Loaded of={hooks}>
         {({ items }) =>
           items.length > 0 ? (
-            <Table label="Hooks" columns={COLUMNS} rows={items} keyOf={(hook) => hook.name} />
+            <StackingTable label="Hooks" columns={COLUMNS} rows={items} keyOf={(hook) => hook.name} />
           ) : (
             <Empty title="No hooks yet">Tell a chat channel about changes, or start a pipeline.</Empty>
           )

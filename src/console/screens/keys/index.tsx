@@ -10,7 +10,7 @@ import { Loaded, useLoad } from "../../ui/load";
 import { Person } from "../../ui/person";
 import { SecretOnce } from "../../ui/prompt";
 import { go, linkWith, route } from "../../ui/route";
-import { type Column, Table } from "../../ui/table";
+import { type Column, StackingTable } from "../../ui/table";
 import { CreateKey } from "./create";
 import { isOwn, RevokeKey, RotateKey } from "./retire";
 
@@ -90,7 +90,8 @@ export function Keys(): VNode {
     const words = (key: ApiKey): string => [key.name, key.principal, ...rightsOf(key)].join(" ").toLowerCase();
     const rows = all.filter((key) => words(key).includes(filter.trim().toLowerCase()));
     if (whyNot) return <Empty title="You cannot manage API keys">{whyNot}</Empty>;
-    if (rows.length > 0) return <Table label="API keys" columns={columns} rows={rows} keyOf={(key) => key.name} />;
+    if (rows.length > 0)
+      return <StackingTable label="API keys" columns={columns} rows={rows} keyOf={(key) => key.name} />;
     if (all.length > 0) return <Empty title="No key matches the filter" />;
     return <Empty title="No API keys yet">Create one for each team, service and pipeline.</Empty>;
   };

@@ -8,7 +8,7 @@ import { Age, Empty, Screen } from "../../ui/layout";
 import { Loaded, useLoad } from "../../ui/load";
 import { Person } from "../../ui/person";
 import { go, link, route } from "../../ui/route";
-import { type Column, Table } from "../../ui/table";
+import { type Column, StackingTable } from "../../ui/table";
 import { approvalsText, PolicyDetail } from "./detail";
 import { SetPolicy } from "./form";
 import "./style.css";
@@ -53,7 +53,7 @@ function PolicyList(): VNode {
       <Loaded of={policies}>
         {({ items }) =>
           items.length > 0 ? (
-            <Table label="Policies" columns={COLUMNS} rows={items} keyOf={(policy) => policy.prefix} />
+            <StackingTable label="Policies" columns={COLUMNS} rows={items} keyOf={(policy) => policy.prefix} />
           ) : (
             <Empty title="No policies yet">
               Require approvals for production, or check values against JSON Schemas.

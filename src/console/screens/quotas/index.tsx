@@ -7,7 +7,7 @@ import { Age, Badge, Empty, Screen } from "../../ui/layout";
 import { Loaded, useLoad } from "../../ui/load";
 import { Person } from "../../ui/person";
 import { link } from "../../ui/route";
-import { type Column, Table } from "../../ui/table";
+import { type Column, StackingTable } from "../../ui/table";
 import { DeleteQuota, lacksQuota, SetQuota } from "./form";
 import { sizeText } from "./size";
 import "./style.css";
@@ -98,7 +98,7 @@ export function Quotas(): VNode {
       <Loaded of={quotas}>
         {(rows) =>
           rows.length > 0 ? (
-            <Table label="Quotas" columns={columns} rows={rows} keyOf={(quota) => quota.path} />
+            <StackingTable label="Quotas" columns={columns} rows={rows} keyOf={(quota) => quota.path} />
           ) : (
             <Empty title="No quotas yet">
               Limit the entries and bytes of a team, so that it cannot fill the cluster.
