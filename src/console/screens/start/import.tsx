@@ -18,6 +18,7 @@ interface Job {
 }
 
 export function Import({ namespace, onNamespace }: { namespace: string; onNamespace: (name: string) => void }): VNode {
+  const form = useRef<HTMLFormElement>(null);
   const picker = useRef<HTMLInputElement>(null);
   const [file, setFile] = useState<File>();
   const [job, setJob] = useState<Job>();
@@ -43,6 +44,12 @@ export function Import({ namespace, onNamespace }: { namespace: string; onNamesp
     types.forEach((type) => addEventListener(type, receive));
     return () => types.forEach((type) => removeEventListener(type, receive));
   });
+  // A file can be dropped anywhere on the screen, also while this form is out of view.
+  useLayoutEffect(() => {
+    if (!file) return;
+    form.current?.querySelector("input")?.focus({ preventScroll: true });
+    form.current?.scrollIntoView({ block: "nearest" });
+  }, [file]);
   // Leaves after the dialogs have closed: an open one would ask about its edits.
   useLayoutEffect(() => void (target && go(target)), [target]);
 
@@ -58,7 +65,7 @@ export function Import({ namespace, onNamespace }: { namespace: string; onNamesp
   };
   return (
     <>
-      <form class="card stack start-import" onSubmit={submit}>
+      <form ref={form} class="card stack start-import" onSubmit={submit}>
         <div>
           <h2>Import a file</h2>
           <p class="muted">
