@@ -4,7 +4,7 @@ import { render as show, type VNode } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import "../ui/style.css";
 import { CONTENTS, loadPages, type Page, render, ROOT, urlOf } from "./pages";
-import { indexOf, type Section } from "./search";
+import { indexOf, type Results } from "./search";
 import "./style.css";
 
 function Manual({ pages }: { pages: Page[] }): VNode {
@@ -12,8 +12,9 @@ function Manual({ pages }: { pages: Page[] }): VNode {
   const isSearching = query.trim() !== "";
   // The index is built for the first search.
   const index = useRef<ReturnType<typeof indexOf>>(undefined);
-  const results = useMemo(() => (isSearching ? (index.current ??= indexOf(pages))(query) : []), [query]);
-  const [contents, article] = [useRef<HTMLElement>(null), useRef<HTMLDivElement>(null)];
+  const results = useMemo(() => (isSearching ? (index.current ??= indexOf(pages))(query) : undefined), [query]);
+  useLayoutEffect(() => void (results && scrollTo(0, 0)), [results]);
+  const [contents, article] = [useRef<HTMLElement>(null), useRef<HTMLElement>(null)];
   useLayoutEffect(() => {
     const named = (name?: string): Page | undefined => pages.find((page) => page.name === name);
     const first = named(CONTENTS);
@@ -41,11 +42,14 @@ function Manual({ pages }: { pages: Page[] }): VNode {
         />
         <a href={new URL("ui", ROOT).href}>Console</a>
       </header>
+      {/* Tab reaches the results before the table of contents. */}
+      {results && (
+        <main>
+          <ResultList results={results} onChosen={() => setQuery("")} />
+        </main>
+      )}
       <nav ref={contents} aria-label="Contents" />
-      <main>
-        {isSearching && <Results results={results} onChosen={() => setQuery("")} />}
-        <div ref={article} hidden={isSearching} />
-      </main>
+      <main ref={article} hidden={isSearching} />
     </div>
   );
 }
@@ -58,7 +62,12 @@ function navigation(contents: HTMLElement, current: Page): Element[] {
   return parts;
 }
 
-function Results({ results, onChosen }: { results: Section[]; onChosen: () => void }): VNode {
+function summaryOf({ sections, hasAllWords }: Results): string {
+  if (sections.length === 0) return "No section has these words.";
+  return hasAllWords ? "The best matches come first." : "No section has all these words. These have some of them.";
+}
+
+function ResultList({ results, onChosen }: { results: Results; onChosen: () => void }): VNode {
   // A section of this page must be visible before the browser can scroll to it.
   const follow = (url: string): void => {
     onChosen();
@@ -67,9 +76,9 @@ function Results({ results, onChosen }: { results: Section[]; onChosen: () => vo
   return (
     <section class="manual-results" aria-label="Results">
       <p class="muted" role="status">
-        {results.length === 0 ? "No section has all these words." : "The best matches come first."}
+        {summaryOf(results)}
       </p>
-      {results.map(({ id, page, heading, text }) => (
+      {results.sections.map(({ id, page, heading, text }) => (
         <a href={id} onClick={() => follow(id)}>
           <strong>{page === heading ? page : `${page} › ${heading}`}</strong>
           <span class="muted">{text}</span>

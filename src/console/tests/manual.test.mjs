@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { test } from "node:test";
+import alarms from "../api/alarms.json" with { type: "json" };
 import { clusterForTests, fitsPhone, inspect } from "./harness.mjs";
 
 const ROOT = join(import.meta.dirname, "../../..");
@@ -83,8 +84,31 @@ test("the search finds a section, also with a typo and on the same page", async 
       () => document.getElementById(location.hash.slice(1))?.getBoundingClientRect().top < 100,
     );
   }
-  await page.getByLabel("Search the manual").fill("<b>zzzzqqq");
-  await page.getByText("No section has all these words.").waitFor();
+  await page.getByLabel("Search the manual").fill("<qqq>zzzzqqq");
+  await page.getByText("No section has these words.").waitFor();
+});
+
+test("the search understands questions, forms of words and the titles of alarms", async () => {
+  const page = await open("docs");
+  const results = page.getByRole("region", { name: "Results" }).getByRole("link");
+  const best = async (query, length) => {
+    await page.getByLabel("Search the manual").fill(query);
+    return (await results.evaluateAll((all) => all.map(({ href }) => href))).slice(0, length).join(" ");
+  };
+  for (const query of ["how to rotate a password", "rotating passwords"])
+    assert.match(await best(query, 3), /secrets#/);
+  for (const [kind, { title }] of Object.entries(alarms))
+    assert.ok((await best(title, 3)).includes(`alarms#${kind}`), title);
+  assert.match(await best("Damaged store (node 27)", 3), /alarms#state-damaged/);
+});
+
+test("the results of a search are in view, and next for the keyboard", async () => {
+  const page = await open("docs/commands#confman-key-create");
+  await page.getByLabel("Search the manual").fill("key");
+  const first = page.getByRole("region", { name: "Results" }).getByRole("link").first();
+  assert.ok((await first.boundingBox()).y > 0);
+  for (const key of ["Tab", "Tab"]) await page.keyboard.press(key);
+  assert.ok(await first.evaluate((it) => it === document.activeElement));
 });
 
 test("the console links to it, and it is readable in both themes and on a phone", async () => {

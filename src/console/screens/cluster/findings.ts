@@ -60,7 +60,7 @@ export function findingsOf(cluster: Cluster): Finding[] {
     }
     if (groups.some(({ lag }) => lag > LAG_MAX)) {
       const advice = "Check its disk and its CPU. After a restart, the lag decreases by itself.";
-      add("warning", `Node ${node} lags`, "its reads return old data", advice);
+      add("warning", `Node ${node} lags`, "its reads return old data", advice, "node-lags");
     }
     if (unencrypted.length > 0) {
       const detail = `other machines can connect to its ports: ${unencrypted.join(", ")}`;
