@@ -1,9 +1,9 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { lacks } from "../../api/me";
-import { namespaceProblem } from "../../api/namespaces";
+import { namespaceProblem, namespaces } from "../../api/namespaces";
 import { useAbsenceWarning } from "../../ui/absent";
-import { Below } from "../../ui/below";
+import { Below, NamespaceLinks } from "../../ui/below";
 import { Field, NamespaceField } from "../../ui/controls";
 import { Badge, count, Empty, Notice, Screen, type Tone } from "../../ui/layout";
 import { Loaded } from "../../ui/load";
@@ -145,6 +145,7 @@ function Events({ namespace, params }: { namespace: string; params: URLSearchPar
     { ...filter, effective: namespace ? true : undefined },
     (events, round) => events.length >= STEP * round && (!id || events.some((it) => it.id === id)),
   );
+  const parents = namespaces.use()?.find(({ path }) => path === namespace)?.parents ?? [];
   const absence = useAbsenceWarning(namespace);
   const isMissing = Boolean(id && log.data?.cursor && !log.data.events.some((it) => it.id === id));
   useEffect(() => void (isMissing && log.more()), [id]);
@@ -163,6 +164,12 @@ function Events({ namespace, params }: { namespace: string; params: URLSearchPar
               </p>
             )}
             {absence && events.length === 0 && <Notice tone="warning">{absence}</Notice>}
+            {parents.length > 0 && (
+              <p class="muted">
+                This includes the events that have changed what {namespace} inherits. For older and other events of its
+                parents, see <NamespaceLinks paths={parents} />.
+              </p>
+            )}
             <Below namespace={namespace} />
             {events.length > 0 ? (
               <Table label="Events" {...layout} rows={events} keyOf={(it) => it.id} />
