@@ -147,6 +147,8 @@ export interface components {
             previousHash: components["schemas"]["Hash"];
             requestId: components["schemas"]["RequestId"];
             revision: components["schemas"]["Revision"];
+            /** @description The id of the series that the write belongs to. */
+            series?: string;
             /** @description Log time: it never goes back, and is the same on every node. */
             timestamp: components["schemas"]["Time"];
         };
@@ -1492,6 +1494,8 @@ export interface components {
             events: components["schemas"]["AuditEvent"][];
             /** @description Whether it also wrote entries that the key may not read. */
             incomplete: boolean;
+            /** @description With `series` in the request: all revisions of its series, oldest first. */
+            series?: string[];
         };
         /** @description A file, with the options of `confman import`. */
         PlanFile: {
@@ -1626,6 +1630,8 @@ export interface components {
              * @example false
              */
             secrets?: boolean;
+            /** @description Also take back the other revisions of their series. */
+            series?: boolean;
         };
         /** @description A rollback, with the options of `confman rollback --to`. */
         PlanRollback: {
@@ -1952,6 +1958,8 @@ export interface components {
              * @example []
              */
             secrets: components["schemas"]["EntryName"][];
+            /** @description Whether the revert must include the other revisions of their series. */
+            series?: boolean;
         };
         /** @description What one revision has changed in the selected namespaces. */
         RecentRevision: {
@@ -1960,7 +1968,7 @@ export interface components {
             author?: components["schemas"]["Principal"];
             /** @description The change that it has published or reverted. */
             change?: string;
-            /** @description Whether it seems to belong to the same import as the item before it on this page: both are direct writes of 20 entries or more, by one actor, within ten seconds. */
+            /** @description Whether it has the same series as the item before it on this page. */
             continues: boolean;
             /** @description The number of all its differences. */
             count: number;
@@ -1981,6 +1989,8 @@ export interface components {
             /** @description The revision that it takes back: each of its entries has the value from before that one again. */
             reverts?: string;
             revision: components["schemas"]["Revision"];
+            /** @description The id of its series. The revisions of one command, like a large import, share it. */
+            series?: string;
             timestamp: components["schemas"]["Time"];
         };
         /** @description The rejection of a change. */

@@ -138,6 +138,8 @@ export function SaveDialog(props: Props): VNode {
   const progress = useMemo(() => ({ done: 0, key: randomId() }), [plan]);
   /** Unlike `progress`, it includes earlier plans. */
   const savedKeys = useRef(new Set<string>()).current;
+  /** Joins several transactions, so that one revert takes back all of them. */
+  const [series] = useState(randomId);
   const savedText = (): string => {
     const total = new Set([...savedKeys, ...(shown?.steps ?? []).map(({ key }) => key)]).size;
     return `Saved ${savedKeys.size.toLocaleString("en")} of ${count(total, "edit")}.`;
@@ -201,6 +203,8 @@ export function SaveDialog(props: Props): VNode {
     /** A change may have been published since the dry run. */
     const unseen: string[] = [];
     const override = overrides ? reason.trim() : undefined;
+    const isSeries = transactions.length > 1 || savedKeys.size > 0;
+    const headers = isSeries ? { "X-Confman-Series": series } : undefined;
     try {
       for (const txn of transactions.slice(progress.done)) {
         const idempotencyKey = progress.key;
@@ -210,7 +214,12 @@ export function SaveDialog(props: Props): VNode {
             idempotencyKey,
           });
         else {
-          const reply = await send("POST", "txn", { query: { ...TXN_QUERY, override }, body: txn, idempotencyKey });
+          const reply = await send("POST", "txn", {
+            query: { ...TXN_QUERY, override },
+            body: txn,
+            headers,
+            idempotencyKey,
+          });
           unseen.push(...disarmedReverts(reply).filter((warning) => !disarmed.includes(warning)));
         }
         Object.assign(progress, { done: progress.done + 1, key: randomId() });

@@ -106,9 +106,9 @@ export class Cluster {
   }
 
   /** Sends a request like `PUT config/a/-/k`, and returns its JSON. Reads are linearizable. */
-  async api(line, body, key = this.adminKey) {
+  async api(line, body, key = this.adminKey, more = {}) {
     const [method, path] = line.split(" ");
-    const headers = { authorization: `Bearer ${key}`, "content-type": "application/json" };
+    const headers = { authorization: `Bearer ${key}`, "content-type": "application/json", ...more };
     if (method === "GET") headers["x-confman-consistency"] = "linearizable";
     const response = await fetch(`${this.url}/api/v1/${path}`, { method, headers, body: body && JSON.stringify(body) });
     const text = await response.text();

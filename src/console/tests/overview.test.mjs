@@ -156,13 +156,19 @@ test("under required stages, a writer takes back a secret that it cannot read, w
 
 test("an import is one row, and is reverted as a whole", async () => {
   // It has more revisions than the first page.
-  for (let part = 0; part < 23; part++)
-    await cluster.set("bulk", Object.fromEntries(Array.from({ length: 20 }, (_, at) => [`k${part}.${at}`, "v"])));
+  for (let part = 0; part < 23; part++) {
+    const ops = Array.from({ length: 25 }, (_, at) => ({
+      set: { namespace: "bulk", key: `k${part}.${at}`, value: "v" },
+    }));
+    await cluster.api("POST txn", { ops }, undefined, { "x-confman-series": "import" });
+    if (part === 10) await cluster.set("bulk", { between: "kept" });
+  }
   const page = await cluster.open("start?ns=bulk", { key: alice });
-  await says(rows(page), /and 455 more\s+Written in 23 revisions/);
-  await button(rows(page), "Revert").click();
+  await says(rows(page).first(), /and 570 more\s+Written in 23 revisions/);
+  await button(rows(page).first(), "Revert").click();
   await confirm(page);
-  assert.deepEqual(await values("bulk"), []);
+  assert.deepEqual(await values("bulk"), ["kept"]);
+  await says(rows(page).first(), /and 570 more\s+Written in 2 revisions/);
 });
 
 test("a change has its own revert, stages are skipped, and approvals are needed", async () => {

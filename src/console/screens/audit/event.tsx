@@ -33,6 +33,7 @@ export function EventDialog({ event, onClose }: { event: AuditEvent; onClose: ()
     ["Key", code(key)],
     ["Revision", isEntry ? <a href={link("history", { ns, at: revision })}>{revision}</a> : revision],
     ["Change", change && <a href={link("changes", { id: change })}>{change}</a>],
+    ["Series", code(event.series)],
     ["Detail", detailOf(event)],
     ["Request ID", code(event.requestId)],
     ["Old digest", digest(event.oldDigest)],

@@ -120,6 +120,7 @@ export function Cell({ of, environments, row: { key, entries, reference }, ...ed
           {...editing}
           entries={of.entries}
           mask={<Secret />}
+          schemas={of.rules.schemasOf(key)}
           others={entries.map((it) => it?.value)}
         />
       </div>

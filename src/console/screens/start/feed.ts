@@ -7,15 +7,15 @@ import { type Load, useLoad } from "../../ui/load";
 import { Store } from "../../ui/store";
 
 export type Revision = Schemas["RecentRevision"];
-/** One revision, or those of an import that took several transactions. Newest first. */
+/** One revision, or those of a series, like a large import. Newest first. */
 export type Write = [Revision, ...Revision[]];
 type List = Schemas["RecentList"];
 
 /** How many writes are shown at first, and how many each click adds. */
 const STEP = 20;
-/** The node recognizes the parts of an import only within one page. */
-const IMPORT_PAGE = 100;
-/** A page can be short, or be filled by one import. */
+/** The size of a page after one that a series has filled. */
+const SERIES_PAGE = 100;
+/** A page can be short, or be filled by one series. */
 const REQUESTS_PER_STEP_MAX = 5;
 const PAUSE_PER_REQUEST_MS = 4000;
 
@@ -53,21 +53,19 @@ export function useFeed(namespace: string, periodMs: number): Feed {
     const { steps } = extent;
     const wanted = steps * STEP;
     const since = periodMs > 0 ? new Date(Math.max(0, clusterNow() - periodMs)).toISOString() : undefined;
-    const items: Write[] = [];
+    const writes = new Map<string, Write>();
     let cursor: string | null | undefined;
     let requests = 0;
     // Only the write after the last one shows that the last one is complete.
     do {
       const page: List = await get("recent", { namespace, since, cursor, limit: extent.limit }, signal);
-      if (extent.limit < IMPORT_PAGE && page.pagination.nextCursor && page.items.at(-1)?.continues) {
-        extent.limit = IMPORT_PAGE;
-        return read(signal);
-      }
-      for (const revision of page.items) append(items, revision);
+      if (page.items.at(-1)?.continues) extent.limit = SERIES_PAGE;
+      for (const revision of page.items) append(writes, revision);
       cursor = page.pagination.nextCursor;
       requests += 1;
-    } while (cursor && items.length <= wanted && requests < steps * REQUESTS_PER_STEP_MAX);
+    } while (cursor && writes.size <= wanted && requests < steps * REQUESTS_PER_STEP_MAX);
     Object.assign(extent, { stepsRead: steps, requests });
+    const items = [...writes.values()];
     return { items: items.slice(0, wanted), hasMore: Boolean(cursor) || items.length > wanted };
   };
   const load = useLoad(read, [extent], extent.requests * PAUSE_PER_REQUEST_MS);
@@ -79,10 +77,12 @@ export function useFeed(namespace: string, periodMs: number): Feed {
   return { ...load, more, busy: extent.stepsRead < extent.steps && load.error === undefined };
 }
 
-function append(items: Write[], revision: Revision): void {
-  const last = items.at(-1);
-  if (last && revision.continues) last.push(revision);
-  else items.push([revision]);
+/** Other writes can come between those of a series. */
+function append(writes: Map<string, Write>, revision: Revision): void {
+  const id = revision.series ?? revision.revision;
+  const write = writes.get(id);
+  if (write) write.push(revision);
+  else writes.set(id, [revision]);
 }
 
 function useRefresh({ data, reload }: Load<object>): void {

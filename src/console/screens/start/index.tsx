@@ -14,8 +14,7 @@ import { isApproved } from "../changes/steps";
 import { allOpen } from "../changes/waiting";
 import { useAddresses } from "../connect/address";
 import { word } from "../connect/recipes";
-import { RevertRevisions, type Revisions } from "../history/revert";
-import type { OnRevert } from "./revision";
+import { RevertRevisions, type RevertTarget } from "../history/revert";
 import { refreshFeeds } from "./feed";
 import { Health } from "./health";
 import { Import } from "./import";
@@ -27,8 +26,7 @@ const [NAMESPACES_SHOWN, CHANGES_SHOWN] = [24, 5];
 export function Start(): VNode {
   const all = namespaces.use();
   const [namespace, setNamespace] = useState("");
-  const [reverting, setReverting] = useState<{ revisions: Revisions; includesSecrets?: boolean }>();
-  const onRevert: OnRevert = (revisions, includesSecrets) => setReverting({ revisions, includesSecrets });
+  const [reverting, setReverting] = useState<RevertTarget>();
   const closeRevert = (): void => {
     setReverting(undefined);
     refreshFeeds();
@@ -41,10 +39,10 @@ export function Start(): VNode {
       subtitle={isEmpty ? welcome : all && count(all.length, "namespace")}
     >
       <div class="stack start">
-        <Health onRevert={onRevert} />
+        <Health onRevert={setReverting} />
         {all ? (
           <div class={isEmpty ? undefined : "start-columns"}>
-            {!isEmpty && <Recent onRevert={onRevert} />}
+            {!isEmpty && <Recent onRevert={setReverting} />}
             <div class="stack start-side">
               <OpenChanges />
               {!isEmpty && <TopLevel all={all} />}

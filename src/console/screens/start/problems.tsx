@@ -93,7 +93,13 @@ function Evidence({ problem: { writes = [], revert }, onRevert }: Props): VNode 
             kind="primary"
             icon="undo"
             whyNot={whyNotRevert(writes.flatMap(({ namespaces }) => namespaces))}
-            onClick={() => onRevert([newest, ...earlier], revert?.hasSecrets)}
+            onClick={() =>
+              onRevert({
+                revisions: [newest, ...earlier],
+                includesSeries: revert?.series,
+                includesSecrets: revert?.hasSecrets,
+              })
+            }
           >
             Revert
           </Button>

@@ -10,11 +10,11 @@ import { Age, Badge, count } from "../../ui/layout";
 import { Person } from "../../ui/person";
 import { link } from "../../ui/route";
 import { useTitle } from "../changes/title";
-import { type Revisions, whyNotRevert } from "../history/revert";
+import { type RevertTarget, whyNotRevert } from "../history/revert";
 import type { Revision, Write } from "./feed";
 
 type Diff = Schemas["RecentDiff"];
-export type OnRevert = (revisions: Revisions, includesSecrets?: boolean) => void;
+export type OnRevert = (target: RevertTarget) => void;
 
 const NAMESPACES_SHOWN = 3;
 const ACTIONS: Record<string, string> = {
@@ -31,13 +31,16 @@ const ACTIONS: Record<string, string> = {
 
 interface Props {
   write: Write;
+  /** Whether the row stands for one revision of its series. */
+  isPart?: boolean;
   /** Without it, the row has no button. */
   onRevert?: OnRevert;
 }
 
-export function WriteRow({ write, onRevert }: Props): VNode {
+export function WriteRow({ write, isPart, onRevert }: Props): VNode {
   const [newest, ...earlier] = write;
-  const { revision, actor, author = actor, change, override, reverts, diffs } = newest;
+  const { revision, actor, author = actor, change, override, series, diffs } = newest;
+  const reverts = write.every((it) => it.reverts) && write.map((it) => it.reverts).join(", ");
   const namespaces = [...new Set(write.flatMap((it) => it.namespaces))];
   const others = write.reduce((sum, it) => sum + it.count, 0) - diffs.length;
   const title = useTitle(newest.reason, namespaces[0]);
@@ -65,7 +68,7 @@ export function WriteRow({ write, onRevert }: Props): VNode {
           kind="quiet"
           icon="undo"
           whyNot={whyIrreversible(newest) ?? whyNotRevert(namespaces)}
-          onClick={() => onRevert([revision, ...earlier.map((it) => it.revision)])}
+          onClick={() => onRevert({ revisions: [revision], includesSeries: series !== undefined && !isPart })}
         >
           Revert
         </Button>
@@ -133,13 +136,13 @@ function ShortDiff({ diff, showsNamespace }: { diff: Diff; showsNamespace: boole
   );
 }
 
-/** The revisions of an import, each with its own button. */
+/** The revisions of a series, each with its own button. */
 function Parts({ write, onRevert }: Props): VNode {
   const [isOpen, setOpen] = useState(false);
   return (
     <details onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary class="muted">Written in {write.length} revisions</summary>
-      {isOpen && write.map((part) => <WriteRow key={part.revision} write={[part]} onRevert={onRevert} />)}
+      {isOpen && write.map((part) => <WriteRow key={part.revision} write={[part]} isPart onRevert={onRevert} />)}
     </details>
   );
 }
