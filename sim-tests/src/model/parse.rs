@@ -276,7 +276,7 @@ impl Http<'_> {
             }
             ("audit", ["verify"]) => return None,
             ("audit", [] | [_]) => {
-                let names = ["actor", "key", "action", "override", "since", "until"].into_iter();
+                let names = ["actor", "key", "action", "override", "series", "since", "until"].into_iter();
                 let filters = names.filter_map(|name| Some((name, self.parameter(name)?.to_owned())));
                 Read::Audit(parts.first().map(|namespace| (*namespace).to_owned()), filters.collect())
             }

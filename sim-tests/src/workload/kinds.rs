@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::model::SeriesId;
 use serde_json::{Value, json};
 
 use super::draw::{Draw, escaped};
@@ -9,6 +10,7 @@ use super::routines::ROUTINE_KINDS;
 use super::{
     CONSUL_KINDS, PARENT_KINDS, PLAN_KINDS, REVIEW_KINDS, REVIEWED, ROLLOUT_KINDS, SECRET_KINDS, SPRING_KINDS,
 };
+use crate::model::ADMIN;
 use crate::plain::Plain;
 use crate::schedule::{NAMESPACES, Share};
 
@@ -98,6 +100,9 @@ pub const KINDS: &[Kind] = &[
         let plain = Plain::get(path)
             .asking("effective", is_effective.then_some(true))
             .asking("limit", d.limit().map(|limit| limit.min(30)).filter(|limit| *limit > 0));
+        if d.has_option(Share::Series) && d.one_in(2) {
+            return plain.asking("series", [SeriesId::of(ADMIN, "first")]);
+        }
         if !d.has_option(Share::Teams) {
             return plain;
         }
