@@ -112,7 +112,8 @@ fn the_revert_of_a_folder_restores_its_parents_and_says_what_stays() {
         std::fs::write(&file, old.replace("[old]", "[new]").replace("- old", "- new").replace("20", "30"))
             .expect("a file");
     }
-    std::fs::write(folder.path().join("added.yaml"), "confman: namespace/v1\nparents: [new]\n").expect("a file");
+    std::fs::write(folder.path().join("added.yaml"), "confman: namespace/v1\nparents: [new]\nentries: {}\n")
+        .expect("a file");
     admin.says(&format!("apply {path} --yes"), 0, "applied");
     assert_eq!(admin.get("namespaces/shop")["parents"], json!(["new"]));
 
