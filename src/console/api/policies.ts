@@ -6,7 +6,6 @@ import { namespaceProblem } from "./namespaces";
 
 export interface Rules {
   approvals: number;
-  hasStages: boolean;
   requiresStages: boolean;
   schemasOf: (key: string) => unknown[];
 }
@@ -35,7 +34,6 @@ export function rulesIn(items: Schemas["Policy"][], namespace: string): Rules {
   const schemas = policies.flatMap(({ schemas }) => Object.entries(schemas));
   return {
     approvals: Math.max(0, ...policies.map(({ approvals }) => approvals)),
-    hasStages: policies.some(({ rollout }) => rollout?.stages?.length),
     requiresStages: policies.some(({ rolloutRequired }) => rolloutRequired),
     schemasOf: (key) => schemas.filter(([pattern]) => matches(pattern, key)).map(([, schema]) => schema),
   };

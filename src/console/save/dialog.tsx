@@ -5,7 +5,6 @@ import { useMemo, useRef, useState } from "preact/hooks";
 import { ApiError, randomId, request, type Schemas, send } from "../api/client";
 import { lacks } from "../api/me";
 import { reloadNamespaces } from "../api/namespaces";
-import { rulesOf } from "../api/policies";
 import type { Rollout } from "../rollout/syntax";
 import { Track } from "../rollout/track";
 import { Button, Checkbox, Field } from "../ui/controls";
@@ -25,6 +24,7 @@ import {
   requirementOf,
   slugOf,
   TXN_QUERY,
+  USE_STAGES,
 } from "./check";
 import { type Edit, own } from "./edit";
 import { keysText, Notes, Skipped, withNamespace } from "./notes";
@@ -121,10 +121,8 @@ export function SaveDialog(props: Props): VNode {
   const [requirement, setRequirement] = useState<Requirement>();
   const [requiredStages, setRequiredStages] = useState<Rollout>();
   const [defaultStages, setDefaultStages] = useState<Rollout>();
-  const policies = useLoad((signal) => rulesOf(wanted.namespace ?? "", signal), [wanted.namespace]);
-  const rules = policies.data;
-  // Under the stages of a policy, the main button uses them. A repair must be quick.
-  const prefersStages = rules?.hasStages === true && repair === undefined;
+  /** Whether the node has found default stages for these edits. The main button then uses them. */
+  const [prefersStages, setPrefersStages] = useState(false);
   const wantsChange = prefersStages ? !skipsStages : form.values.wantsChange;
   const restores = Boolean(shown?.restore?.length);
   const mayRepair = requirement === "stages" ? repair !== undefined : restores && !requirement;
@@ -176,8 +174,12 @@ export function SaveDialog(props: Props): VNode {
         setRequiredStages(draft.rolloutRequired ? draft.rollout : undefined);
         return { disarmed: [...disarmed] };
       }
-      const found = await checkWrites(rest, signal, warn).catch(noticeConflict);
-      if (!signal.aborted) setRequirement(found);
+      // A repair must be quick.
+      const verdict = await checkWrites(rest, signal, warn, repair === undefined).catch(noticeConflict);
+      if (signal.aborted) return undefined;
+      const { requirement: found, hasDefaultStages = false } = verdict;
+      setRequirement(found);
+      setPrefersStages(hasDefaultStages);
       const isUnreadable = isRevert && plan.problems.some(({ kind }) => kind === "secret");
       if (repair && !needsRevisions && (isUnreadable || (found && plan.steps.some(({ after }) => after?.secret)))) {
         setNeedsRevisions(true);
@@ -204,13 +206,16 @@ export function SaveDialog(props: Props): VNode {
     const unseen: string[] = [];
     const override = overrides ? reason.trim() : undefined;
     const isSeries = transactions.length > 1 || savedKeys.size > 0;
-    const headers = isSeries ? { "X-Confman-Series": series } : undefined;
+    // Instances may have started since the dry run.
+    const usesStages = repair === undefined && !prefersStages;
+    const headers = { ...(isSeries && { "X-Confman-Series": series }), ...(usesStages && USE_STAGES) };
     try {
       for (const txn of transactions.slice(progress.done)) {
         const idempotencyKey = progress.key;
         if (proposes)
           change = await request<Schemas["ChangeRequest"]>("POST", "changes", {
             body: { ...txn, ...terms, restore, reason: reason.trim() },
+            headers: repair === undefined ? USE_STAGES : undefined,
             idempotencyKey,
           });
         else {
@@ -251,7 +256,7 @@ export function SaveDialog(props: Props): VNode {
   const hasFailed = planning.error !== undefined || check.error !== undefined || problems.length > 0;
   const invalid = planning.whyNot ?? stops.whyNot ?? (proposes ? problem : undefined);
   const whyNot = hasFailed ? "The check has failed." : plan?.steps.length === 0 ? nothing : invalid;
-  const busy = action.busy || !(check.data || hasFailed) || !(rules || policies.error);
+  const busy = action.busy || !(check.data || hasFailed);
   const canStart = proposes && !revertsAtOnce && requirement !== "approvals";
   const startsByDefault = canStart && !mayRepair && (prefersStages || requirement === "stages");
   const startButton = canStart && (
@@ -260,7 +265,7 @@ export function SaveDialog(props: Props): VNode {
         ? "Schedule"
         : mayRepair
           ? repair
-          : terms.rollout || requirement || rules?.hasStages
+          : terms.rollout || requirement || prefersStages || defaultStages
             ? "Start rollout"
             : "Publish now"}
     </Button>

@@ -142,7 +142,7 @@ test("the list of who has access names the namespaces that it omits", async () =
   await follow("inherits from", "base");
   await follow("Their readers see its values", "shop/prod");
   await page.getByLabel("Namespace", { exact: true }).fill("shpo");
-  await sees(page, "There is no namespace shpo");
+  await sees(page, "The namespace shpo does not exist");
 });
 
 test("the forms warn of a mistyped namespace", async () => {
@@ -158,9 +158,9 @@ test("the forms warn of a mistyped namespace", async () => {
     await visit(page, screen);
     await button(page, action).click();
     await field(page, label).fill("sho");
-    await sees(dialog, "There is no namespace sho,");
+    await sees(dialog, "The namespace sho does not exist");
     await field(page, label).fill("shop");
-    await dialog.getByText("There is no namespace").waitFor({ state: "detached" });
+    await dialog.getByText("does not exist. Check the spelling").waitFor({ state: "detached" });
     await close(page);
   }
 });

@@ -17,6 +17,9 @@ const changeOf = (id) => cluster.api(`GET changes/${id}`);
 const reaches = (id, state) => eventually(async () => assert.equal((await changeOf(id)).state, state));
 const draft = (reason, namespace, key, value, more) => ({ reason, ops: [{ set: { namespace, key, value, ...more } }] });
 
+/** Clicks a button as soon as it is enabled. */
+const press = (page, name) => button(page, name).and(page.locator(":not([aria-disabled=true])")).click();
+
 async function refuses(page, name, why) {
   await eventually(async () => assert.match((await button(page, name).getAttribute("title")) ?? "", why));
   assert.equal(await button(page, name).getAttribute("aria-disabled"), "true");
@@ -241,7 +244,8 @@ test("a stale change is rebased and scheduled, and a lost response repeats no st
   await button(page, "Save schedule").click();
   await page.route("**/publish", (route) => route.fetch().then(() => route.abort()), { times: 1 });
   await button(page, "Publish").click();
-  await button(page, "Revert").click();
+  await button(page, "Revert…").click();
+  await press(page, "Revert");
   await reaches(id, "reverted");
   assert.equal(await page.getByRole("alert").count(), 0);
   assert.equal((await entry("prod/web", "mode")).value, "theirs");
@@ -260,6 +264,48 @@ test("a stale change is rebased and scheduled, and a lost response repeats no st
   await page.evaluate(() => (location.hash = "#/changes?tab=all&namespace=prod"));
   await page.getByRole("link", { name: "Older" }).click();
   await page.getByRole("link", { name: "Tune" }).waitFor();
+});
+
+test("the page of a change says what its next step will do", async () => {
+  await cluster.set("truth", { limit: "10", token: { value: "old", secret: true } });
+  const create = (key, value, more) => cluster.api("POST changes", { ...draft(key, "truth", key, value), ...more });
+  const publish = ({ id, digest }) => cluster.api(`POST changes/${id}/publish`, { digest });
+  const overtaken = await publish(await create("limit", "15"));
+  const scheduled = await publish(await create("limit", "20", { publishAt: "2099-01-02T00:00:00Z" }));
+  await cluster.set("truth", { limit: "5" });
+  const unconfirmed = await publish(await create("token", "new", { confirmWithin: "1h" }));
+  const late = await create("late", "1", { publishAt: new Date().toISOString() });
+  await cluster.api("PUT policies/truth", { approvals: 1 });
+  await cluster.api("POST changes", draft("Needs no approval", "truth-free", "limit", "1"));
+  const reader = await cluster.key("truth", ["writer:truth", "writer:truth-free"]);
+  const page = await cluster.open("start", { key: reader });
+  const show = ({ id }) => page.evaluate((id) => (location.hash = `#/changes?id=${id}`), id);
+  await see(page, "1 waits for review");
+
+  await show(scheduled);
+  await see(page, "It cannot be published");
+  assert.equal(await page.getByRole("timer").count(), 0);
+
+  await show(late);
+  await see(page, "Its time has passed");
+  await button(page, "Publish now").waitFor();
+
+  await show(overtaken);
+  await button(page, "Revert…").click();
+  await refuses(page, "Propose revert", /has changed since/);
+  await button(page, "Cancel").click();
+
+  await show(unconfirmed);
+  await see(page, "It is live");
+  await button(page, "Revert…").click();
+  await see(page, "This takes effect at once");
+  await refuses(page, "Revert", /old secrets/);
+  await page.getByLabel("Bring back the old secrets").check();
+  await press(page, "Revert");
+  await reaches(unconfirmed.id, "reverted");
+
+  await page.evaluate(() => (location.hash = "#/history?ns=truth&key=limit"));
+  await button(page, `Revert all keys of ${overtaken.publishedRevision}`).waitFor();
 });
 
 test("a reviewer sees the warnings of a change before the button that approves it, and must accept them", async () => {

@@ -179,6 +179,28 @@ test("required stages turn a save into a rollout, and only an override or a repa
   await eventually(async () => assert.equal((await cluster.api("GET config/till/-/pool")).value, "10"));
 });
 
+test("a save uses the default stages of a policy that its user may not read", async (t) => {
+  await cluster.set("site/prod", { pool: "10" });
+  await cluster.api("PUT policies/site", { rollout: { stages: [{ percent: 5 }] } });
+  const page = await cluster.open("policies", { key: await cluster.key("site", ["writer:site/prod"]) });
+  await see(page, "No policies that you may read");
+  await show(page, "entries?ns=site/prod");
+  const dialog = page.getByRole("dialog");
+  const ready = (name) => page.locator("[aria-busy=false]").and(button(dialog, name));
+  await page.locator("button.entries-value").click();
+  await page.getByLabel("Value of pool", { exact: true }).fill("0");
+  await page.getByRole("button", { name: /^Preview/ }).click();
+  // Without instances, the stages would never pass. One starts before the click.
+  await ready("Save").waitFor();
+  const fleet = await Fleet.start(cluster, app, "site/prod", ["a"]);
+  t.after(() => fleet.stop());
+  await ready("Save").click();
+  await page.getByLabel("Reason").fill("Smaller pool");
+  await ready("Start rollout").click();
+  await says(page.getByRole("region", { name: "Rollout" }), /Stage 1 of 1/);
+  assert.equal((await cluster.api("GET config/site/prod/-/pool")).value, "10");
+});
+
 test("10,000 instances are read page by page, and only the visible ones are rendered", async () => {
   const page = await cluster.open("instances?ns=empty");
   await see(page, "No instance reports");

@@ -7,5 +7,5 @@ import { namespaces } from "../api/namespaces";
 export function useAbsenceWarning(...names: string[]): string | undefined {
   const all = namespaces.use();
   const absent = names.find((name) => name && name !== "*" && all?.every(({ path }) => !isWithin(path, name)));
-  return absent && `There is no namespace ${absent}, and none below it. Check the spelling.`;
+  return absent && `The namespace ${absent} does not exist. Check the spelling.`;
 }

@@ -1,16 +1,13 @@
 // Writes that take effect only if nobody else has written since the page has read.
 
-import { ApiError, type Options, type Reply, send } from "../../api/client";
+import { type Options, type Reply, send } from "../../api/client";
+import { isConflict } from "../../save/check";
 
 /** What the user has seen of a resource. Without one, it must not exist. */
 type Seen = { revision: string } | null | undefined;
 
 export function conditionOf(seen: Seen): Record<string, string> {
   return seen ? { "If-Match": `"${seen.revision}"` } : { "If-None-Match": "*" };
-}
-
-export function isConflict(error: unknown): error is ApiError {
-  return error instanceof ApiError && error.slug === "precondition-failed";
 }
 
 interface ConditionalOptions extends Pick<Options, "body"> {

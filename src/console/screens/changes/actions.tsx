@@ -9,7 +9,7 @@ import { Age, Notice } from "../../ui/layout";
 import { Failure, messageOf, useAction } from "../../ui/load";
 import { link } from "../../ui/route";
 import { keptIn, scopeOf } from "../entries/storage";
-import { Countdown, localTime } from "./clock";
+import { Countdown, localTime, upcoming } from "./clock";
 import { Rebase, Reject, Schedule, type StepProps, Withdraw } from "./dialogs";
 import { Revert } from "./revert";
 import { RolloutCard } from "./rollout/card";
@@ -106,7 +106,7 @@ export function Actions({ change, onDone }: Props): VNode {
           </Button>
         </Notice>
       )}
-      {state === "scheduled" && !progress && publishAt && (
+      {state === "scheduled" && !progress && !stale && publishAt && (
         <Notice tone="accent">
           <p>
             {rollout ? "Its rollout starts" : "It is published"} <Countdown to={publishAt} />, on {localTime(publishAt)}
@@ -128,8 +128,8 @@ export function Actions({ change, onDone }: Props): VNode {
           <Button kind="primary" icon="check" whyNot={notWriter} {...step("confirm")}>
             Confirm
           </Button>
-          <Button kind="danger" icon="undo" whyNot={notWriter} {...step("revert")}>
-            Revert
+          <Button kind="danger" icon="undo" whyNot={notWriter} onClick={open(Revert)}>
+            Revert…
           </Button>
         </Notice>
       )}
@@ -153,7 +153,7 @@ export function Actions({ change, onDone }: Props): VNode {
               whyNot={unread ?? noPublishing ?? stops.whyNot}
               {...(rollout ? { onClick: open(Publish) } : step("publish", { digest: read }))}
             >
-              {publishAt ? "Publish on schedule" : "Publish"}
+              {upcoming(publishAt) ? "Publish on schedule" : publishAt ? "Publish now" : "Publish"}
               {rollout && "…"}
             </Button>
           )}
@@ -171,7 +171,13 @@ export function Actions({ change, onDone }: Props): VNode {
           </Button>
         </div>
       )}
-      {state === "draft" && publishAt && (
+      {state === "draft" && publishAt && !upcoming(publishAt) && (
+        <Notice tone="warning">
+          Its time has passed: {localTime(publishAt)}. Publish it now, or choose a new time with Schedule. After 15
+          minutes, you must choose or remove the time first.
+        </Notice>
+      )}
+      {state === "draft" && publishAt && upcoming(publishAt) && (
         <p>
           Once it is published, {rollout ? "its rollout starts" : "it goes live"} on {localTime(publishAt)}.
         </p>

@@ -8,6 +8,11 @@ export function localTime(time: string): string {
   return new Date(time).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "long" });
 }
 
+/** The time, unless it has passed. */
+export function upcoming(time?: string): string | undefined {
+  return time && Date.parse(time) > clusterNow() ? time : undefined;
+}
+
 /** Like "in 9:58", "in 1:00:00" or "in 2 d 3:00:00". */
 export function Countdown({ to }: { to: string }): VNode {
   useNow(250);

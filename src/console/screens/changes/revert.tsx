@@ -16,22 +16,33 @@ function replacedSecrets({ diff }: Change): string[] {
   return diff.filter(({ base, proposed }) => base && (base.secret || proposed?.secret)).map(({ key }) => key);
 }
 
+interface Check {
+  warnings: Note[];
+  /** The entries that somebody has changed since the publication. */
+  changed: Note[];
+}
+
 /** A check that fails must not hold up a revert. */
-async function warningsOf({ publishedRevision: revision }: Change, signal: AbortSignal): Promise<Note[]> {
-  if (!revision) return [];
+async function checkRevert({ publishedRevision: revision }: Change, signal: AbortSignal): Promise<Check> {
+  if (!revision) return { warnings: [], changed: [] };
   try {
-    return (await ask({ revert: { revision, secrets: true, byRevision: true } }, signal)).warnings;
+    const { warnings, problems } = await ask({ revert: { revision, secrets: true, byRevision: true } }, signal);
+    return { warnings, changed: problems.filter(({ kind }) => kind === "changed") };
   } catch (error) {
-    return [{ kind: "unchecked", message: `The revert was not checked. ${messageOf(error)}` }];
+    const message = `The revert was not checked. ${messageOf(error)}`;
+    return { warnings: [{ kind: "unchecked", message }], changed: [] };
   }
 }
 
-/** Reverts a published change, or proposes that. An admin can skip the approvals. */
+/** Reverts a live change, or proposes that. An admin can skip the approvals. */
 export function Revert(props: StepProps): VNode {
   const { change } = props;
   const { values, set, bind } = useForm({ overrides: false, reason: "", hasSecrets: false });
   const { overrides, reason, hasSecrets } = trimmed(values);
-  const [needsReview, secrets] = [change.approvalsNeeded > 0, replacedSecrets(change)];
+  // No policy delays the revert of an unconfirmed change.
+  const isConfirmed = change.state !== "unconfirmed";
+  const needsReview = isConfirmed && change.approvalsNeeded > 0;
+  const secrets = replacedSecrets(change);
   const items = change.diff
     .filter(({ base, proposed }) => base ?? proposed)
     .map(({ namespace, key, base, proposed }) => ({
@@ -42,10 +53,11 @@ export function Revert(props: StepProps): VNode {
     }));
   const action = overrides ? "Override and revert" : needsReview ? "Propose revert" : "Revert";
   const unasked = secrets.length > 0 && !hasSecrets ? "Confirm that the old secrets come back." : undefined;
-  const warnings = useLoad((signal) => warningsOf(change, signal), []).data;
+  const { warnings, changed = [] } = useLoad((signal) => checkRevert(change, signal), []).data ?? {};
+  const outdated = changed.length > 0 ? "An entry has changed since. Revert the later revisions first." : undefined;
   const stops = useStops(warnings);
   const unchecked = warnings ? stops.whyNot : "The check has not finished.";
-  const whyNot = overrides && !reason ? "Give a reason for the override." : (unasked ?? unchecked);
+  const whyNot = outdated ?? (overrides && !reason ? "Give a reason for the override." : (unasked ?? unchecked));
   const work = (): Promise<Change> => takeStep(change, "revert", undefined, overrides ? { override: reason } : {});
   return (
     <Frame
@@ -59,7 +71,7 @@ export function Revert(props: StepProps): VNode {
       <p>
         {needsReview && !overrides
           ? "A policy requires approvals, so this creates a new draft."
-          : change.rolloutRequired && !overrides
+          : isConfirmed && change.rolloutRequired && !overrides
             ? "A repair takes effect at once. Otherwise this creates a draft with the required stages."
             : "This takes effect at once."}
       </p>
@@ -94,9 +106,10 @@ export function Revert(props: StepProps): VNode {
           </div>
         </Notice>
       )}
+      <Notes tone="danger" notes={changed.map(withNamespace)} />
       <Notes tone="warning" notes={(warnings ?? []).map(withNamespace)} />
       {stops.field}
-      <Diffs items={items} />
+      {!outdated && <Diffs items={items} />}
     </Frame>
   );
 }

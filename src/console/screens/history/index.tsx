@@ -87,7 +87,14 @@ function Panes({ namespace, params }: { namespace: string; params: URLSearchPara
           {() => (
             <>
               {shown.length > 0 && (
-                <Timeline namespace={namespace} revisions={shown} at={at} to={end} onRevert={setReverting} />
+                <Timeline
+                  namespace={namespace}
+                  revisions={shown}
+                  at={at}
+                  to={end}
+                  isOfOneKey={key !== ""}
+                  onRevert={setReverting}
+                />
               )}
               <Progress
                 log={log}

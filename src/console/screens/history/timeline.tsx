@@ -38,10 +38,12 @@ interface Props {
   revisions: Revision[];
   at: string;
   to: string;
+  /** Whether the rows show only one of the keys of their revisions. */
+  isOfOneKey: boolean;
   onRevert: (revision: string) => void;
 }
 
-export function Timeline({ namespace, revisions, at, to, onRevert }: Props): VNode {
+export function Timeline({ namespace, revisions, at, to, isOfOneKey, onRevert }: Props): VNode {
   const compare = ({ revision, timestamp }: AuditEvent): void => {
     const isOlder = isRevision(at) ? indexOf(revision) < indexOf(at) : Date.parse(timestamp) < Date.parse(at);
     go(linkWith({ view: "compare", at: isOlder ? revision : at, to: isOlder ? at : revision }));
@@ -91,11 +93,11 @@ export function Timeline({ namespace, revisions, at, to, onRevert }: Props): VNo
             <div class="history-actions">
               <Button
                 kind="quiet"
-                label={`Revert ${revision}`}
+                label={isOfOneKey ? `Revert all keys of ${revision}` : `Revert ${revision}`}
                 whyNot={whyNotRevert(events.flatMap((it) => it.namespace ?? []))}
                 onClick={() => onRevert(revision)}
               >
-                Revert
+                {isOfOneKey ? "Revert all keys" : "Revert"}
               </Button>
               {revision !== at && (
                 <Button

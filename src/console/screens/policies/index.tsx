@@ -54,6 +54,10 @@ function PolicyList(): VNode {
         {({ items }) =>
           items.length > 0 ? (
             <StackingTable label="Policies" columns={COLUMNS} rows={items} keyOf={(policy) => policy.prefix} />
+          ) : lacks("reader", "") ? (
+            <Empty title="No policies that you may read">
+              A policy of a namespace above yours still applies. The preview of a write says what it requires.
+            </Empty>
           ) : (
             <Empty title="No policies yet">
               Require approvals for production, or check values against JSON Schemas.

@@ -10,7 +10,7 @@ import { Code, Screen, count } from "../../ui/layout";
 import { Loaded, Loading } from "../../ui/load";
 import { link } from "../../ui/route";
 import { Items } from "../changes/items";
-import { isApproved } from "../changes/steps";
+import { missingApprovals } from "../changes/steps";
 import { allOpen } from "../changes/waiting";
 import { useAddresses } from "../connect/address";
 import { word } from "../connect/recipes";
@@ -62,7 +62,7 @@ export function Start(): VNode {
 function OpenChanges(): VNode | null {
   const open = allOpen.use();
   if (open.length === 0) return null;
-  const waiting = open.filter((it) => it.state === "draft" && !isApproved(it)).length;
+  const waiting = open.filter((it) => it.state === "draft" && missingApprovals(it) > 0).length;
   return (
     <section class="stack">
       <div class="row">

@@ -74,6 +74,9 @@ function List({ namespace, since, onRevert }: { namespace: string; since: string
               {(namespace || since) && <a href={link("start")}>Clear the filters</a>}
             </Empty>
           )}
+          {(hasMore || since) && items.some(([{ series }]) => series) && (
+            <p class="muted">A large write can have older revisions than those listed. Its revert takes back all.</p>
+          )}
           {hasMore && (
             <Button busy={feed.busy} onClick={feed.more}>
               Load older

@@ -11,7 +11,7 @@ import { Track } from "../../../rollout/track";
 import { Checkbox, Field } from "../../../ui/controls";
 import { count, Notice } from "../../../ui/layout";
 import { Loaded, messageOf, useLoad } from "../../../ui/load";
-import { localTime } from "../clock";
+import { localTime, upcoming } from "../clock";
 import { EditWarning, Frame, recordedRevisions, type StepProps } from "../dialogs";
 import { type Change, lacksFor, namespacesOf, rewrite, takeStep } from "../steps";
 import { useOverride } from "./override";
@@ -51,7 +51,8 @@ export function EditStages(props: StepProps): VNode {
 
 export function Publish(props: StepProps): VNode {
   const { change } = props;
-  const { id, digest, rollout = {}, publishAt } = change;
+  const { id, digest, rollout = {} } = change;
+  const publishAt = upcoming(change.publishAt);
   const [noRollout, setNoRollout] = useState(false);
   const list = useLoad(
     (signal) => get<Schemas["InstanceList"]>(`changes/${id}/instances`, { limit: 1 }, signal),
