@@ -147,6 +147,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             }
             let format = connection.format()?;
             let deleted = connection.run_linearizable(async |client| {
+                // One revert brings back the namespace with its entries.
+                let client = if *recursive { client.with_new_series() } else { client };
                 if *recursive && !empty(&client, namespace, (plan, review, format)).await? {
                     return Ok(None);
                 }

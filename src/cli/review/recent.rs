@@ -177,7 +177,7 @@ fn text(list: &RecentList, of_descendants: &[RecentProblem], arguments: &Argumen
         lines.push(screen.paint("Changes, newest first:", Tone::Heading));
     }
     for series in rows(&list.items) {
-        let mut row = row_lines(&series);
+        let mut row = row_lines(&series, list.pagination.has_more || arguments.since.is_some());
         row.extend(revert_line(&series));
         lines.extend(row.iter().map(|line| format!("  {}", one_line(line))));
     }
@@ -230,7 +230,7 @@ fn evidence_lines(problem: &RecentProblem) -> Vec<String> {
     }
     let writes = &problem.writes;
     for write in writes {
-        let mut row = row_lines(&[write]);
+        let mut row = row_lines(&[write], true);
         row[0].insert_str(0, "after ");
         lines.extend(row);
     }
@@ -269,8 +269,8 @@ fn revert_line(series: &[&RecentRevision]) -> Option<String> {
     Some(format!("    take back the whole series with: confman revert {} --series{secrets}", newest.revision))
 }
 
-/// One revision, or those of a series.
-fn row_lines(series: &[&RecentRevision]) -> Vec<String> {
+/// One revision, or those of a series. If the list `is_cut`, the series may have further ones.
+fn row_lines(series: &[&RecentRevision], is_cut: bool) -> Vec<String> {
     let newest = &series[0];
     let mut namespaces = Vec::from_iter(series.iter().flat_map(|item| &item.namespaces).map(String::as_str));
     namespaces.sort_unstable();
@@ -290,10 +290,11 @@ fn row_lines(series: &[&RecentRevision]) -> Vec<String> {
         lines.push(format!("    {place}{}", describe(diff)));
     }
     let total: u64 = series.iter().map(|item| item.count).sum();
+    let at_least = if is_cut && newest.series.is_some() { "at least " } else { "" };
     if series.len() > 1 {
-        lines.push(format!("    ... {total} entries in {} revisions", series.len()));
+        lines.push(format!("    ... {at_least}{total} entries in {} revisions", series.len()));
     } else if total > newest.diffs.len() as u64 {
-        lines.push(format!("    ... {total} entries in all"));
+        lines.push(format!("    ... {at_least}{total} entries in all"));
     }
     lines
 }

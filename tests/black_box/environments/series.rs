@@ -39,7 +39,8 @@ fn the_revert_of_an_import_takes_back_all_of_it_and_nothing_else() {
     admin.import("large", 1100, "old");
     admin.import("good", 600, "new");
     admin.import("large", 1200, "bad");
-    admin.says("recent --limit 1", 0, "1200 entries in 3 revisions");
+    admin.says("recent --limit 1", 0, "... at least 1200 entries in 3 revisions");
+    admin.says("recent", 0, "... 1200 entries in 3 revisions");
 
     let command = admin.advice();
     let part = command.strip_suffix(" --series").expect("the option");
@@ -50,6 +51,14 @@ fn the_revert_of_an_import_takes_back_all_of_it_and_nothing_else() {
     // The revert is a series too.
     admin.says(&admin.advice(), 0, "1200 changes");
     assert_eq!(admin.count("large", "bad"), 1200);
+
+    // So is the deletion of a namespace with its entries.
+    admin.says("namespaces set child --parent good", 0, "");
+    admin.put("child/own", "kept");
+    admin.says("namespaces delete child --recursive --yes", 0, "deleted namespace");
+    admin.says(&admin.advice(), 0, "reverted the series");
+    assert_eq!(admin.count("child", "kept"), 1);
+    assert_eq!(admin.get("namespaces/child")["parents"], json!(["good"]));
     admin.verify_audit();
 }
 
