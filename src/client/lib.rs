@@ -72,6 +72,8 @@ use std::time::Duration;
 use confman_core::base::{RequestId, SessionToken, WallTime};
 use confman_core::host::{ClientHost, SharedRng};
 use confman_core::wire::Rollout;
+use rand::RngExt;
+
 pub use error::{Error, Refusal};
 pub use feed::LiveError;
 #[doc(hidden)]
@@ -79,7 +81,6 @@ pub use feed::{Feed, Mark, Reporter, RestartKeys, Selection, Source, Start, Upda
 pub use live::{Live, LiveBuilder, LiveUpdates};
 pub use operations::{Deleted, RolledBack, Written};
 pub use pages::{Page, Pages};
-use rand::RngExt;
 pub use recent::RecentRequest;
 pub use reviews::{ChangeAction, Resource};
 pub use settings::{ClientConfig, Consistency, InvalidAddress};

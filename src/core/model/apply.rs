@@ -189,7 +189,7 @@ struct Transition<'a, V> {
     growth: BTreeMap<Namespace, Growth>,
     /// For the next audit events.
     notes: Notes,
-    /// For the next events of entries and namespaces.
+    /// The series that the audit events of this command's entries and namespaces name.
     series: Option<SeriesId>,
     /// The principal that the written entries name instead of the actor.
     author: Option<String>,

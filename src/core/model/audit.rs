@@ -194,6 +194,7 @@ impl Digest {
         Digest::with_parents(description, owner, parents)
     }
 
+    /// [`Digest::of_settings`], for a client that has the settings as text.
     pub fn with_parents(description: &str, owner: &str, parents: &[impl Serialize]) -> Digest {
         if parents.is_empty() {
             return Digest::of_namespace(description, owner);

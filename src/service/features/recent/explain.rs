@@ -20,7 +20,7 @@ use crate::routing::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 
 limits! {
     /// How many revisions of a series are searched for secrets. The revert itself stops at any others.
-    SERIES_REVISIONS_MAX: usize = 100;
+    SEARCHED_REVISIONS_MAX: usize = 100;
 }
 
 /// Requests what the history says about some failures.
@@ -109,7 +109,7 @@ impl ExplainFailures {
         let revisions: Vec<_> = visits.iter().map(|visit| visit.place.revision).collect();
         let mut all: BTreeSet<_> = revisions.iter().copied().collect();
         if let Some(series) = visits.last().and_then(|visit| visit.series()) {
-            all.extend(states.revisions_of(series, SERIES_REVISIONS_MAX.get())?);
+            all.extend(states.revisions_of(series, SEARCHED_REVISIONS_MAX.get())?);
         }
         if view.floor().is_some_and(|floor| all.iter().any(|revision| revision.index <= floor.index)) {
             return Ok(None);
