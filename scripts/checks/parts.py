@@ -13,7 +13,7 @@ SIM = '"$PWD/target/planted/release/examples/sim"'
 # At a low priority, a run can wait long for a processor.
 PATIENT = "--limit-s 1800"
 # At least 200 s of CPU. They are fixed, so that a commit has one verdict. Advance them with each piece of work.
-PLAIN_SEEDS = "--from 117200 --seeds 100"
+PLAIN_SEEDS = "--from 117400 --seeds 100"
 
 BUILDS = [
     Part("build", "the unoptimised program, simulator and tests", "scripts/rust-tests build", lane=COMPUTE),
