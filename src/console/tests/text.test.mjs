@@ -91,6 +91,7 @@ test("both import dialogs make the override of a secret a secret, unless the use
 
 test("the overview leads to namespaces and changes, and imports a dropped file as secrets", async () => {
   await cluster.api("PUT namespaces/about", { description: MARKUP, owner: "alice" });
+  await cluster.api("PUT policies/about", { approvals: 1 });
   await cluster.api("POST changes", { reason: "r", ops: [{ set: { namespace: "about", key: "a", value: "1" } }] });
   const page = await cluster.open("");
   await page.getByRole("link", { name: "1 waits for review" }).waitFor();
